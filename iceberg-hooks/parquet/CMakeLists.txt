@@ -4,9 +4,7 @@ firn_library(iceberg_parquet
     offset_index.cpp
     sequence_chunk.cpp
     thrift.cpp
-    chunk_bounds.cpp
   HEADERS
-    include/firn/iceberg/parquet/chunk_bounds.h
     include/firn/iceberg/parquet/fields.h
     include/firn/iceberg/parquet/footer.h
     include/firn/iceberg/parquet/offset_index.h
