@@ -94,7 +94,7 @@ bool is_passive_content(const Reply& reply) {
   return std::ranges::any_of(reply.headers, [](const auto& header) {
     const auto& [name, type] = header;
     return name == "Content-Type" && type.find_first_of(",+") == std::string::npos &&
-           (type == "application/pdf" || type.starts_with("audio/") || type.starts_with("video/"));
+           (type.starts_with("application/pdf") || type.starts_with("audio/") || type.starts_with("video/"));
   });
 }
 

@@ -8,6 +8,7 @@
 #include "firn/gateway/explain.h"
 #include "firn/identity/external.h"
 #include "firn/objects/store.h"
+#include "s3/access/access_settings.h"
 #include "s3/need_decision.h"
 #include "s3/operation.h"
 #include "s3/system_tables/protection.h"
@@ -106,12 +107,26 @@ std::string_view action_on_current(const Need& need) {
   return need.action == "s3:GetObjectVersionAttributes" ? "s3:GetObjectAttributes" : "";
 }
 
+/// A bucket with MinIO's dialect makes nothing public that its policy denies by MinIO's rules.
+std::optional<Decision> public_denial_on_minio(const Need& need, const BucketAccess* bucket,
+                                               const policy::Context& context, policy::Budget& budget) {
+  if (bucket == nullptr) return std::nullopt;
+  const identity::Target target{.account = bucket->owner_account(),
+                                .policy = AccessSettings::of(*bucket).policy_as_on_minio()};
+  if (target.policy == nullptr) return std::nullopt;
+  const Decision decision = decide_need(nullptr, need, target, context, budget);
+  return decision.reason == Reason::explicit_deny ? std::optional(decision) : std::nullopt;
+}
+
 }  // namespace
 
 Decision explain_decision(const identity::Principal* principal, std::string_view action, const Resource& resource,
                           const BucketAccess* bucket, const policy::Context& context) {
   const Need need{action, resource};
   policy::Budget budget;
+  if (principal == nullptr) {
+    if (const auto denial = public_denial_on_minio(need, bucket, context, budget)) return *denial;
+  }
   const Decision decision = decide_need(principal, need, target_of(need, principal, bucket), context, budget);
   if (!decision.allowed || !has_system_tables(bucket)) return decision;
   return protect_system_tables(principal, need, *bucket, context, budget).value_or(decision);
@@ -179,6 +194,8 @@ RequestAccess::Evaluation RequestAccess::evaluate_policies(const Need& need, con
   const std::string_view account = target.account.empty() && principal ? principal->account : target.account;
   const ConditionKeys keys(request_, arrival_, need, late_keys_ ? &*late_keys_ : nullptr, account);
   Evaluation result{decide_need(principal, need, target, keys, budget_)};
+  if (principal == nullptr)
+    result.decision = public_denial_on_minio(need, bucket, keys, budget_).value_or(result.decision);
   result.missed_late_key = keys.missed_late_key();
   if (bucket != nullptr && (keys.read_object() || (bucket->uses_acls() && !is_root))) {
     const ObjectAction* const on_object = object_action(need);

@@ -94,6 +94,8 @@ Task<> reject_files_of_other_warehouses(PinContext& context, const OtherBucketPa
   co_return Unit{};
 }
 
+Task<> ignore_files(std::vector<metadata::PinnedFile> /*files*/) { co_return Unit{}; }
+
 Task<> find_leading_slash(std::string& found, std::vector<metadata::PinnedFile> files) {
   for (metadata::PinnedFile& file : files) {
     if (file.key.starts_with('/')) found = std::move(file.key);
@@ -102,15 +104,20 @@ Task<> find_leading_slash(std::string& found, std::vector<metadata::PinnedFile> 
 }
 
 /// With MinIO's dialect, engines read such a file under another key, which the table would not pin.
-Task<> reject_dropped_slash(const WarehouseFiles& files, const std::string& key) {
+Task<> reject_dropped_slash(const WarehouseFiles& files, const TableRoots& roots) {
   const metadata::GetEntry query{files.bucket(), std::string(metadata::kDialectKind),
                                  std::string(metadata::kDialectKey)};
   CO_TRY_LET(const auto dialect, co_await files.context().metadata().read(query));
   if (!dialect) co_return Unit{};
-  co_return client_error(Errc::invalid_argument,
-                         fmt::format("Cannot guard {}: the bucket has MinIO's dialect, which drops that leading slash. "
-                                     "Rewrite the table's files with one slash after the bucket's name.",
-                                     key));
+  std::string key;
+  FileWalk walk(files, std::bind_front(find_leading_slash, std::ref(key)), {.tolerate_damage = true});
+  for (const SnapshotFiles& snapshot : roots.snapshots) CO_TRY(co_await walk.visit(snapshot));
+  if (key.empty()) co_return Unit{};
+  co_return client_error(
+      Errc::invalid_argument,
+      fmt::format("Cannot guard {}: the bucket has MinIO's dialect, which drops that leading slash. "
+                  "Rewrite the table's files with one slash after the bucket's name, and expire its older snapshots.",
+                  key));
 }
 
 Task<> pin_allowed(const Pins::Commit& commit, PinBatches& batches, std::vector<metadata::PinnedFile> files) {
@@ -128,15 +135,14 @@ Task<> pin_allowed(const Pins::Commit& commit, PinBatches& batches, std::vector<
 Task<> check_registered(WarehouseFiles files, const TableMetadata& table) {
   const std::function<Result<TableRoots>()> work = [&table] { return roots_of(table); };
   CO_TRY_LET(const TableRoots roots, co_await run_blocking(files.context().runtime, work));
+  CO_TRY(co_await reject_dropped_slash(files, roots));
   OtherBucketPaths elsewhere;
   files.collect_other_buckets(elsewhere, true);
-  std::string with_slash;
-  FileWalk walk(files, std::bind_front(find_leading_slash, std::ref(with_slash)), {.tolerate_damage = true});
+  FileWalk walk(files, ignore_files, {.tolerate_damage = true});
   for (const SnapshotFiles& snapshot : roots.snapshots) {
     files.note_if_in_other_bucket(snapshot.manifest_list);
     if (snapshot.id == table.current_snapshot_id()) CO_TRY(co_await walk.visit(snapshot));
   }
-  if (!with_slash.empty()) CO_TRY(co_await reject_dropped_slash(files, with_slash));
   co_return co_await reject_files_of_other_warehouses(files.context(), elsewhere);
 }
 

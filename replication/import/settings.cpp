@@ -156,6 +156,10 @@ Task<std::optional<metadata::InitialEntry>> Settings::read_access_setting(const 
   if (document && !configures_something(*document)) document.reset();
   if (document && subresource == std::string_view("policy") && source_.is_minio()) {
     document = documents::minio_bucket_policy(destination_.report->name, *document).value_or(*document);
+    if (document->find(R"("Effect":"Deny")") != std::string::npos) {
+      note(
+          "The bucket policy has a Deny. MinIO applies it only to anonymous callers, and Firn to signed requests too.");
+    }
   }
   auto entry = documents::access_setting(subresource, destination_.report->name, document);
   if (entry) {

@@ -162,9 +162,21 @@ def test_writing_a_policy_again_does_not_change_its_rules(s3, wire, media, mark,
         assert wire.get(f"/{media}/k", query={"versionId": version}, sign=False).status == status
 
 
+def test_a_deny_binds_anonymous_callers_wherever_it_does_on_minio(s3, wire, media):
+    arn = f"arn:aws:s3:::{media}"
+    s3.put_bucket_policy(Bucket=media, Policy=document(
+        allow("s3:*", f"{arn}/*", Principal="*"),
+        deny(["s3:GetObject", "s3:DeleteObject"], f"{arn}/private", Principal="*"),
+        deny("s3:*", f"{arn}/linked", Principal="*", Condition={"StringEquals": {"aws:Referer": ""}})))
+    for key, expected in (("private", [403, 403]), ("linked", [403, 403]), ("open", [200, 204])):
+        s3.put_object(Bucket=media, Key=key, Body=b"x")
+        assert [wire.request(method, f"/{media}/{key}", {"versionId": "null"}, sign=False).status
+                for method in ("GET", "DELETE")] == expected
+
+
 def test_the_change_is_refused_while_the_policy_names_a_leading_slash(server, s3, bucket):
     statement = deny("s3:GetObject", f"arn:aws:s3:::{bucket}//private/*", Principal="*")
-    s3.put_bucket_policy(Bucket=bucket, Policy=document(statement))
+    s3.put_bucket_policy(Bucket=bucket, Policy=document(statement).replace("/", r"\/"))
     assert "policy names" in Firn(server).refused("bucket", "set", bucket, "--dialect", "minio")
 
 
@@ -176,6 +188,7 @@ def test_a_table_whose_files_could_not_be_guarded_is_not_registered(server, medi
         each.create_namespace("db")
     table = other.create_table("db.t", rows.schema, properties={"write.data.path": f"s3://{media}//data"})
     table.append(rows)
+    table.delete()  # Only an older snapshot has the file.
     with pytest.raises(BadRequestError, match="Cannot guard /data/"):
         catalog.register_table("db.t", table.metadata_location)
 

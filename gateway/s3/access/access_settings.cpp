@@ -91,6 +91,11 @@ Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& sett
   if (stored.document.empty()) return parsed;
   TRY_LET(parsed.policy_, policy::Policy::parse(stored.document, policy::Kind::bucket, bucket));
   parsed.has_public_policy_ = parsed.policy_->is_public();
+  if (!parsed.has_minio_dialect() || parsed.policy_->dialect() == policy::Dialect::minio) return parsed;
+  // A policy that MinIO cannot read was not written for it.
+  if (const auto marked = policy::from_minio(stored.document, policy::Kind::bucket, bucket)) {
+    TRY_LET(parsed.policy_as_on_minio_, policy::Policy::parse(marked->document, policy::Kind::bucket, bucket));
+  }
   return parsed;
 }
 

@@ -70,6 +70,8 @@ class AccessSettings final : public BucketAccess {
   }
   Ownership ownership() const { return ownership_.mode; }
   bool has_minio_dialect() const { return dialect_.dialect == metadata::BucketDialect::minio; }
+  /// The policy by MinIO's rules, if the bucket has that dialect and the policy has AWS's rules. Otherwise null.
+  const policy::Policy* policy_as_on_minio() const { return policy_as_on_minio_.get(); }
   const PublicAccessBlock& public_block() const { return block_; }
   /// As stored, also while ACLs are off.
   const Acl& acl() const { return acl_; }
@@ -88,7 +90,7 @@ class AccessSettings final : public BucketAccess {
   metadata::StoredDialect dialect_;
   PublicAccessBlock block_;
   Acl acl_;
-  policy::PolicyPtr policy_;
+  policy::PolicyPtr policy_, policy_as_on_minio_;
   bool has_public_policy_ = false;
   events::Configuration read_events_;
   SystemTableNames system_tables_;

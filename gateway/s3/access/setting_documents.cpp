@@ -36,7 +36,7 @@ bool has_no_statements(std::string_view policy) {
   boost::system::error_code ignored;
   const boost::json::value document = boost::json::parse(policy, ignored);
   const boost::json::value* const list = document.find_pointer("/Statement", ignored);
-  return list != nullptr && list->is_array() && list->get_array().empty();
+  return list != nullptr && (list->is_null() || *list == boost::json::array());
 }
 
 }  // namespace
