@@ -12,6 +12,8 @@ firn_library(server
     node_health.h
     own_node.cpp
     own_node.h
+    part_options.cpp
+    part_options.h
     replication_services.cpp
     replication_services.h
     security_services.cpp
