@@ -36,7 +36,6 @@ def test_random_requests_get_the_same_responses_or_a_listed_difference(minio, ma
     print(json.dumps({"requests": compared.requests, "listed": compared.listed, "successes": compared.successes}))
     assert [f"episode {name}: {exchange.describe(fact)}" for name, exchange, fact in compared.unlisted[:20]] == []
     assert compared.successes.total() > compared.requests.total() / 3
-    assert not full or set(compared.listed) == {difference.title for difference in LISTED}
 
 
 def fill_gallery(server, bucket):

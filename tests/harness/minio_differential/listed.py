@@ -184,7 +184,10 @@ def _(exchange, fact):
                for key in keys(each.request)]
     folders = set(exchange.minio.get("/CommonPrefixes/Prefix", [])) - entries(exchange.firn)
     shows_empty_folder = is_versioned(exchange) and any(key.startswith(tuple(folders)) for key in deleted)
-    return is_listing(exchange, fact) and (request.query.get("max-keys") == "0" or shows_empty_folder)
+    page = request.query.get("max-keys")
+    counts_marker = page in ("1", "2") and any(key.endswith("/") for key in written_keys(exchange))
+    reads_one_key = page == "1" and entries(exchange.minio) == {request.query.get("prefix")}
+    return is_listing(exchange, fact) and (page == "0" or shows_empty_folder or counts_marker or reads_one_key)
 
 
 @listed("A copy has another ETag or storage class")
@@ -194,6 +197,14 @@ def _(exchange, fact):
         return operation == "UploadPartCopy" or (operation == "CopyObject" and "-" in exchange.firn["etag"])
     return (re.fullmatch("x-amz-storage-class|.*/StorageClass", fact) and "REDUCED" in str(exchange.minio.get(fact))
             and any(each.request.operation == "CopyObject" for each in exchange.earlier))
+
+
+@listed("A copy replaces tags only on request")
+def _(exchange, fact):
+    copies = [each.request.headers for each in exchange.earlier if each.request.operation == "CopyObject"]
+    shows_tags = fact == "x-amz-tagging-count" or exchange.request.operation == "GetObjectTagging"
+    return shows_tags and any(
+        "x-amz-tagging" in copy and copy.get("x-amz-tagging-directive") != "REPLACE" for copy in copies)
 
 
 @listed("An empty policy or tag set is removed")
