@@ -41,7 +41,7 @@ Error invalid_token() { return error(Errc::invalid_token, "the session token is 
 Error too_large() {
   return client_error(
       Errc::packed_policy_too_large,
-      "The session's policies, tags and claims exceed a token of 8,000 characters, which holds about 270 group ids.");
+      "The session's policies, tags and claims exceed a token of 8,000 characters, which holds about 200 group ids.");
 }
 
 /// Accepts only the one spelling that `to_url_base64` gives.
@@ -83,7 +83,8 @@ Result<std::string> pack_token(const TokenContents& contents) {
   const std::string plain = metadata::wire::encode(contents);
   if (plain.size() > kUnpackedBytesMax) return too_large();
   z_stream stream{};
-  if (deflateInit2(&stream, Z_BEST_COMPRESSION, Z_DEFLATED, kRawDeflate, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK) {
+  // Z_FILTERED skips short matches, which in random ids cost more than the digits themselves.
+  if (deflateInit2(&stream, Z_BEST_COMPRESSION, Z_DEFLATED, kRawDeflate, kMemoryLevel, Z_FILTERED) != Z_OK) {
     return error(Errc::internal, "cannot start the compression of a token");
   }
   std::string packed(kTokenBytesMax / 4 * 3 - kHeaderBytes - kSealBytes, '\0');

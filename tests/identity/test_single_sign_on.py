@@ -90,6 +90,7 @@ def test_changes_of_a_group_reach_live_sessions_on_every_path(server, provider, 
     others = [str(uuid.uuid4()) for _ in range(198)]
     person = Person(server, provider, file, groups=[*others, f"/{group}", later])
     assert person.reads() == ALL
+    assert len(person.keys["vended"].token) < 7_600  # This leaves room for a longer location and more claims.
     for command, paths in (("disable", set()), ("enable", ALL), ("remove", set()), ("add", set())):
         firn.text("group", command, group)
         assert person.reads() == paths, command
