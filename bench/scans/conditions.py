@@ -44,7 +44,7 @@ class Cluster:
         return bool(self.first.below_full_redundancy())
 
     def is_rebuilding(self) -> bool:
-        return self.is_degraded() and bool(self.first.status()["growth"]["repair_bytes_per_second"])
+        return self.is_degraded() and all(drive["state"] == "in" for drive in self.first.status()["drives"])
 
     def is_moving(self) -> bool:
         return bool(self.first.status()["growth"]["moving"])
