@@ -101,12 +101,13 @@ def _(exchange, fact):
     if fact != "status" or exchange.firn["status"] >= 400:
         return False
     text = f"{request.headers}{request.form}{request.body.decode(errors='replace')}"
+    completed = [each.request.query for each in exchange.earlier if each.request.operation == "CompleteMultipartUpload"]
     return (code in ("XMinioInvalidObjectName", "XMinioInvalidResourceName", "BucketAlreadyOwnedByYou")
             or (code == "InvalidStorageClass" and "STANDARD_IA" in text)
             or (code in ("InvalidTag", "MalformedXML", "MalformedPOSTRequest") and re.search("é|%C3%A9", text))
             or (code == "MalformedPolicy" and "2008-10-17" in text)
             or (code == "InvalidRequest" and request.operation == "CopyObject" and len(set(keys(request))) == 1)
-            or (code == "NoSuchUpload" and request.operation == "CompleteMultipartUpload")
+            or (request.operation == "CompleteMultipartUpload" and request.query in completed)
             or (code == "NotImplemented" and request.operation.startswith("ListObject"))
             or (request.operation == "PostObject" and request.caller == "anonymous"))
 
