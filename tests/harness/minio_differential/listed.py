@@ -184,6 +184,8 @@ def _(exchange, fact):
     deleted = [key for each in exchange.earlier if each.request.operation.startswith("DeleteObject")
                for key in keys(each.request)]
     folders = set(exchange.minio.get("/CommonPrefixes/Prefix", [])) - entries(exchange.firn)
+    if exchange.minio.get("/IsTruncated") == ["true"] != exchange.firn.get("/IsTruncated"):
+        folders |= {key for key in deleted if "/" in key}  # They would be on the next page.
     shows_empty_folder = is_versioned(exchange) and any(key.startswith(tuple(folders)) for key in deleted)
     page = request.query.get("max-keys")
     counts_marker = page in ("1", "2") and any(key.endswith("/") for key in written_keys(exchange))
