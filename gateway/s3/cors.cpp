@@ -2,6 +2,7 @@
 
 #include "firn/metadata/dialect.h"
 #include "firn/objects/store.h"
+#include "s3/bucket_settings.h"
 #include "s3/cors_rules.h"
 #include "s3/error_elements.h"
 #include "s3/minio/dialect.h"
@@ -25,7 +26,7 @@ const std::string& minio_rules(const Request& request) {
 }
 
 struct FoundRules {
-  std::string_view value;   ///< Empty if there are none.
+  std::string value;        ///< Empty if there are none.
   bool like_minio = false;  ///< They are the server's, for a bucket with MinIO's dialect.
 };
 
@@ -34,11 +35,11 @@ struct FoundRules {
 Task<FoundRules> find_rules(const Request& request) {
   const KnownBucket* bucket = nullptr;
   if (!request.bucket.empty()) bucket = co_await request.access->buckets().load(request.bucket);
-  FoundRules rules{.value = request.default_cors, .like_minio = has_minio_dialect(request)};
-  if (bucket != nullptr && bucket->settings) {
-    if (const std::string* const own = bucket->settings->find(kCorsSetting)) co_return FoundRules{.value = *own};
-  } else if (bucket != nullptr && bucket->found.code() != Errc::no_such_bucket) {
-    co_return bucket->failure ? *bucket->failure : bucket->found.error();
+  FoundRules rules{.value = std::string(request.default_cors), .like_minio = has_minio_dialect(request)};
+  if (bucket != nullptr && bucket->found.code() != Errc::no_such_bucket) {
+    if (!bucket->found) co_return bucket->found.error();
+    CO_TRY_LET(auto own, co_await read_setting(*request.store, bucket->found->id, kCorsSetting));
+    if (own) co_return FoundRules{.value = std::move(own->value)};
   } else {
     CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(request.store->metadata()));
     rules.like_minio = dialect == metadata::BucketDialect::minio;
