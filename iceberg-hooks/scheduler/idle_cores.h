@@ -11,7 +11,7 @@ namespace firn::iceberg {
 /// Cumulative CPU times at one moment.
 struct CpuSample {
   std::chrono::steady_clock::time_point time;
-  /// Of the cores that this process may use: idle, or running at a low priority as the workers do.
+  /// The time that the cores of this process were idle, or ran at a low priority as the workers do.
   std::chrono::milliseconds available{0};
   std::chrono::nanoseconds server{0};  ///< Used by this process, without its workers.
 };

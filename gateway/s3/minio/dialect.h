@@ -5,7 +5,7 @@
 
 #include "s3/request.h"
 
-/// What differs in a bucket with MinIO's dialect: docs/operations/from-minio.md.
+/// The behaviour of a bucket with MinIO's dialect: docs/operations/from-minio.md.
 namespace firn::gateway {
 
 /// False if the request has not loaded that bucket, or if it does not exist.

@@ -59,7 +59,7 @@ class ChunkWriter {
   Column open_;  ///< The rows of the next page, less the values that the encoder has absorbed.
   std::size_t open_rows_ = 0, open_value_bytes_ = 0;
 
-  // Of the finished pages.
+  // The finished pages and their totals.
   std::vector<parquet::DataPageV1> pages_;
   std::size_t rows_ = 0, decoded_bytes_ = 0, stored_bytes_ = 0, bound_bytes_ = 0;
   Summary summary_;

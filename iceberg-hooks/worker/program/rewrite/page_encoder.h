@@ -42,7 +42,7 @@ class PageEncoder {
   DictionaryUse use_;
   std::size_t dictionary_bytes_max_;
   Dictionary dictionary_;
-  // Of the absorbed values.
+  // These describe the absorbed values.
   PaddedArray<std::uint32_t> codes_;
   Summary summary_;
 };
