@@ -36,10 +36,10 @@ if(FIRN_TESTS)
 endif()
 
 # The order is the order of the layers: lowest first.
-foreach(module base base/minio_features base/outbound erasure base/config volume metadata gateway cluster/jobs cluster/placement
-               cluster/maintenance cluster cluster/tracing lifecycle/change_log identity identity/kms lifecycle/tiers
-               lifecycle lifecycle/events identity/audit replication iceberg-hooks cluster/node cluster/backup admin console
-               tools tests bench)
+foreach(module base base/minio_features base/outbound erasure base/config volume metadata objects gateway cluster/jobs
+               cluster/placement cluster/maintenance cluster cluster/tracing lifecycle/change_log identity identity/kms
+               lifecycle/tiers lifecycle lifecycle/events identity/audit replication iceberg-hooks cluster/node
+               cluster/backup admin console tools tests bench)
   if(EXISTS ${CMAKE_SOURCE_DIR}/${module}/CMakeLists.txt)  # The Docker build has no tests and no bench.
     add_subdirectory(${module})
   endif()

@@ -1,5 +1,3 @@
-add_subdirectory(objects)
-
 firn_library(gateway
   SOURCES
     auth/authenticator.cpp
