@@ -114,7 +114,7 @@ struct Catalog::State {
     for (int attempt = 1;; ++attempt) {
       auto committed = co_await change(caller, all);
       const bool is_at_limit = !committed && exceeds_metadata_limit(committed.error());
-      if (!is_at_limit || caller.fence || !limit_handler || attempt == kAttemptsAtLimitMax) co_return committed;
+      if (!is_at_limit || caller.is_own_job() || !limit_handler || attempt == kAttemptsAtLimitMax) co_return committed;
       bool has_changed = false;
       for (const TableCommit& each : all) {
         if (each.kind != TableKind::table || each.creates()) continue;
@@ -224,7 +224,7 @@ Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vecto
     if (current) co_await observe(caller, *current, *refused);
   }
   CO_TRY_LET(std::vector<Loaded> committed, std::move(result));
-  for (std::size_t i = 0; i < commits.size() && !caller.fence; ++i) {
+  for (std::size_t i = 0; i < commits.size() && !caller.is_own_job(); ++i) {
     const auto sighting = sighting_of_commit(commits[i]);
     if (!sighting) continue;
     // The commit has happened, so a failure from here on only leaves the writer behind the job.

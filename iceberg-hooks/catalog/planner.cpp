@@ -110,7 +110,7 @@ Task<Plan> Planner::plan(const TableCommit& commit) {
   const auto update = [&] { return updated(plan, commit); };
   const std::size_t json_bytes = plan.before->text.size() + commit.request_bytes;
   auto after = co_await offload<SharedDocument>(runtime_, json_bytes, update);
-  if (after.code() == Errc::commit_conflict && plan.before->table && !caller_.fence) {
+  if (after.code() == Errc::commit_conflict && plan.before->table && !caller_.is_own_job()) {
     // Whatever prevents it, the conflict makes the writer try again.
     if (const Result<> rebased = co_await rebase(plan, commit); rebased) co_return plan;
   }
@@ -222,7 +222,7 @@ Result<SharedDocument> Planner::updated(const Plan& plan, const TableCommit& com
   const TableMetadata& table = *plan.before->table;
   TRY(TableMetadata::check(&table, *commit.requirements));
   const std::string& own_file = plan.row->pointer.metadata_location;
-  return shared(documents_, table.apply(*commit.updates, own_file, now(), caller_.fence.has_value()));
+  return shared(documents_, table.apply(*commit.updates, own_file, now(), caller_.is_own_job()));
 }
 
 Task<bool> Planner::read_registered(Plan& plan) {

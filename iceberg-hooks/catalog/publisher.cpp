@@ -66,7 +66,7 @@ Task<metadata::Revision> Publisher::write_and_swap(const std::vector<Plan>& plan
 
   const Errc code = change.error().code;
   maybe_applied_ = std::ranges::count(kRejections, code) == 0;
-  if (maybe_applied_ && caller_.fence) co_return error(Errc::ambiguous, std::string(to_string(code)));
+  if (maybe_applied_ && caller_.is_own_job()) co_return error(Errc::ambiguous, std::string(to_string(code)));
   if (maybe_applied_ || code == Errc::location_conflict || code == Errc::missing_table_file ||
       code == Errc::stale_attempt)
     co_return change.error();
@@ -92,7 +92,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
     const KeyUse write{.action = "s3:PutObject", .key = file.key, .only_deny = in_location};
     CO_TRY(co_await caller_.may(write));
     // The commits of jobs may free space.
-    if (!caller_.fence) CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, plan.after->text.size()));
+    if (!caller_.is_own_job()) CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, plan.after->text.size()));
   }
   change.pointer.metadata_location = file.location;
 
@@ -115,7 +115,7 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
 
 /// A user's request may have been allowed before the name was reserved, and have waited until the table existed.
 Task<> Publisher::protect_system_table(const Plan& plan) {
-  const bool is_request = caller_.authorize && !caller_.fence;
+  const bool is_request = caller_.authorize && !caller_.is_own_job();
   if (!is_request || !plan.row || !plan.row->pointer.location ||
       !plan.row->pointer.location->starts_with(metadata::kSystemTablePrefix)) {
     co_return Unit{};
@@ -153,7 +153,7 @@ Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
     co_return co_await pins_.check_registration(caller_.warehouse, *plan.after->table);
   const std::string location = *change.pointer.location;
   Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr, .after = &*plan.after->table};
-  const bool lends_location = caller_.fence || !has_shared_location(*commit.after);
+  const bool lends_location = caller_.is_own_job() || !has_shared_location(*commit.after);
   if (caller_.authorize) {
     commit.may_read = [&](std::string_view key) {
       const metadata::TableName* table = lends_location && key.starts_with(location) ? &plan.name : nullptr;
@@ -168,7 +168,7 @@ Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
 Task<bool> Publisher::may_pin(const Plan& plan, std::string_view location, const metadata::PinnedFile& file) {
   if (file.key.starts_with(location)) co_return true;
   // A job adds no such file: the commit that did has decided.
-  if (caller_.fence) co_return file.order.has_value();
+  if (caller_.is_own_job()) co_return file.order.has_value();
   for (const std::string_view action : {"s3:DeleteObject", "s3:PutObject"}) {
     const KeyUse change{.action = action, .key = file.key};
     const Result<> allowed = co_await caller_.may(change);
@@ -235,8 +235,7 @@ Task<> Publisher::remove_expired(const Plan& plan) {
   co_return co_await remove(keys);
 }
 
-/// Only the commits of table jobs have a fence.
-metadata::Cause Publisher::cause() const { return caller_.fence ? maintenance_cause() : caller_.cause; }
+metadata::Cause Publisher::cause() const { return caller_.is_own_job() ? maintenance_cause() : caller_.cause; }
 
 /// A failure leaves orphans and nothing worse, so callers go on.
 Task<> Publisher::discard_written() {

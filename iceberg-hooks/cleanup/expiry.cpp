@@ -262,8 +262,8 @@ class Expiry {
       CO_TRY_LET(ExpiryPlan current, co_await plan(table));
       std::erase_if(current.snapshots, [&](std::int64_t id) { return !recorded.contains(id); });
       if (current.empty()) co_return Unit{};
-      const json::array requirements = requirements_of(table, current, !job_.table.id());
-      const json::array updates = updates_of(table, current, !job_.table.id());
+      const json::array requirements = requirements_of(table, current, !job_.table.in_built_in_catalog());
+      const json::array updates = updates_of(table, current, !job_.table.in_built_in_catalog());
       const auto committed = co_await job_.table.commit(requirements, updates);
       const bool ambiguous = committed.code() == Errc::ambiguous;
       if (committed || ambiguous) {
@@ -273,7 +273,7 @@ class Expiry {
       if (committed) {
         // In the built-in catalog, commits may lie between the plan's file and the expiry.
         const std::vector<std::string> logged = committed->metadata->previous_metadata_files();
-        if (job_.table.id() && !logged.empty()) before_ = logged.back();
+        if (job_.table.in_built_in_catalog() && !logged.empty()) before_ = logged.back();
         co_return Unit{};
       }
       ambiguous_commits_ += ambiguous;

@@ -75,7 +75,7 @@ Task<std::string> store_record(const TableJob& job, const TableScope& scope, con
 }
 
 Task<> retire_record(const TableJob& job, std::string_view uuid, std::string key) {
-  if (key.empty() || !job.table.id()) co_return co_await delete_record(job, std::move(key));
+  if (key.empty() || !job.table.in_built_in_catalog()) co_return co_await delete_record(job, std::move(key));
   metadata::RenameObject rename{.bucket = job.bucket.id, .source_key = key};
   rename.key = fmt::format("{}{}{}", trash_prefix(uuid), kUndoFolder, key.substr(key.rfind('/') + 1));
   rename.cause = maintenance_cause();

@@ -37,11 +37,12 @@ class OrphanRemoval {
   Task<> run() {
     CO_TRY_LET(const TableVersion version, co_await job_.table.load());
     CO_TRY_LET(scope_, co_await scope_of(job_, *version.metadata));
-    if (!options_.exclusive_location && (!job_.table.id() || scope_.prefix.empty())) {
-      obstacle_ = fmt::format("{}. If the location holds only this table, use --exclusive-location.",
-                              job_.table.id() ? "The location is a whole bucket" : "The table is in another catalog");
+    if (!options_.exclusive_location && (!job_.table.in_built_in_catalog() || scope_.prefix.empty())) {
+      obstacle_ = fmt::format(
+          "{}. If the location holds only this table, use --exclusive-location.",
+          job_.table.in_built_in_catalog() ? "The location is a whole bucket" : "The table is in another catalog");
     }
-    if (job_.table.id() && has_shared_location(*version.metadata)) {
+    if (job_.table.in_built_in_catalog() && has_shared_location(*version.metadata)) {
       obstacle_ = fmt::format("The location may hold other users' files: the table has the property {}.",
                               kSharedLocationProperty);
     }

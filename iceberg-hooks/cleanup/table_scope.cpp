@@ -37,7 +37,7 @@ Task<TableScope> scope_of(const TableJob& job, const TableMetadata& table, bool 
         "Nessie keeps this table's history and branches, so only Nessie's garbage collector may remove files.");
   }
   if (!is_gc_enabled(table)) co_return refusal("The table property gc.enabled is false.");
-  if (!job.table.id() && table.property("nessie.commit.id")) {
+  if (!job.table.in_built_in_catalog() && table.property("nessie.commit.id")) {
     co_return refusal("Nessie shows only one snapshot of the table. Use Nessie's own garbage collection.");
   }
   TableScope scope;

@@ -294,7 +294,7 @@ Task<> restore_files(const TableJob& job, const TrashBucket& bucket, JobReport& 
       }
     }
     job.control.set_progress(report.counts["files_restored"], 0, "files");
-    if (job.dry_run || pin.files.empty() || !job.table.id()) continue;
+    if (job.dry_run || pin.files.empty() || !job.table.in_built_in_catalog()) continue;
     // A registration skips missing files, so a live file may come back without a pin. A release removes the others.
     pin.id = *job.table.id();
     CO_TRY(co_await job.store.metadata().execute(std::move(pin)));

@@ -78,7 +78,7 @@ Task<Undoing> select_expiries(const TableJob& job, const TableScope& scope, cons
 }  // namespace cleanup
 
 Task<JobReport> undo_expiry(const TableJob& job, std::optional<std::chrono::milliseconds> period) {
-  if (!job.table.id()) co_return cleanup::refusal("Only the built-in catalog can undo an expiry.");
+  if (!job.table.in_built_in_catalog()) co_return cleanup::refusal("Only the built-in catalog can undo an expiry.");
   CO_TRY_LET(const TableVersion version, co_await job.table.load());
   CO_TRY_LET(const cleanup::TableScope scope, co_await cleanup::scope_of(job, *version.metadata));
   CO_TRY_LET(cleanup::Undoing undoing, co_await cleanup::select_expiries(job, scope, version, period));

@@ -283,7 +283,7 @@ SnapshotChange Committer::describe_change(const View& view) {
   }
   if (!first_dangling_) first_dangling_ = change.removed;
   change.removed.merge(replaced);
-  change.is_built_in = context_.job.table.id().has_value();
+  change.is_built_in = context_.job.table.in_built_in_catalog();
   change.shows_as_delete = !change.is_built_in && !batch_.converted.empty() && !change.added.empty();
   return change;
 }
@@ -300,7 +300,7 @@ Task<bool> Committer::send(const View* later) {
 
   const auto result = co_await job.table.commit(requirements, updates);
   // A proxy or a remote catalog may repeat a commit that succeeded, and pass on the error of the repeat.
-  if (result || result.code() == Errc::ambiguous || !job.table.id()) {
+  if (result || result.code() == Errc::ambiguous || !job.table.in_built_in_catalog()) {
     named_.insert(draft_.paths.begin(), draft_.paths.end());
     named_.insert(draft_.change.manifest_list);
     in_doubt_ = true;

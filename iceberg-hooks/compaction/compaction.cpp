@@ -148,7 +148,7 @@ class Run {
       job_.control.set_progress(total - sum_inputs(rest).files, total, "files");
       CO_TRY_LET(const std::size_t done, co_await run_batch(rest, plan));
       rest = rest.subspan(done);
-      converted = converted || (rest.empty() && job_.table.id());
+      converted = converted || (rest.empty() && job_.table.in_built_in_catalog());
     }
     job_.control.set_progress(total, total, "files");
     const bool tidies = plan.metadata_due && !report_.changed && report_.counts.at("outputs_discarded") == 0;
@@ -201,7 +201,7 @@ class Run {
     const auto duration = std::chrono::ceil<std::chrono::milliseconds>(job_.clock.steady_now() - started);
     Result<> result = written ? Result<>() : written.error();
     // A conversion comes last, because a rewrite spares it files. In another catalog it needs a snapshot of its own.
-    const bool converts = written && *written == rest.size() && (rest.empty() || job_.table.id());
+    const bool converts = written && *written == rest.size() && (rest.empty() || job_.table.in_built_in_catalog());
     DeleteConverter converter(context_, batch);
     if (converts && !plan.conversions.empty()) result = co_await converter.convert(plan.conversions);
     timing_.begin(plan, batch);

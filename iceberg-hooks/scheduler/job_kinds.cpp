@@ -29,7 +29,7 @@ CompactionOptions compaction_options(const TableJob& job, const JobSettings& set
   options.target_file_bytes = settings.policy.target_file_size;
   options.min_input_files = static_cast<std::uint32_t>(settings.policy.min_input_files.value());
   options.quiet_period = duration_of(settings.policy.quiet_period);
-  if (job.table.id()) options.writer_pause = duration_of(settings.policy.writer_pause);
+  if (job.table.in_built_in_catalog()) options.writer_pause = duration_of(settings.policy.writer_pause);
   if (const std::uint64_t window = settings.policy.compaction_window.value_or(0); window != 0) {
     options.window = {static_cast<int>(window / kDayMinutes), static_cast<int>(window % kDayMinutes)};
   }

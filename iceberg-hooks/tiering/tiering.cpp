@@ -243,7 +243,7 @@ Task<BucketTiering> read_bucket_tiering(metadata::Client& client, BucketId bucke
 }
 
 Task<JobReport> tier_table(const TableJob& job, const TieringOptions& options, TieringState& state) {
-  if (!job.table.id()) {
+  if (!job.table.in_built_in_catalog()) {
     co_return JobReport{.reason =
                             "The table is in another catalog, so lifecycle rules treat its files as plain objects."};
   }

@@ -29,6 +29,7 @@ class TableAccess {
   virtual const std::string& name() const = 0;
   /// The table's id in the built-in catalog. Nothing for a table of a remote catalog, which has no pins.
   virtual std::optional<metadata::TableId> id() const = 0;
+  bool in_built_in_catalog() const { return id().has_value(); }
 
   /// Whether the guard has ever been off. A promotion then pins files that no commit has checked.
   virtual bool was_unguarded() const { return false; }

@@ -35,6 +35,8 @@ struct Caller {
   /// The request, for the journal and events.
   metadata::Cause cause = {};
 
+  /// Whether the caller is one of Firn's own table jobs. Only those have a fence.
+  bool is_own_job() const { return fence.has_value(); }
   Task<> may(KeyUse use) const;
 };
 
