@@ -110,7 +110,7 @@ def test_every_query_has_data_and_no_alert_fires(cluster, vault_settings, make_p
         assert len(watching.query(expanded(selector))) == 3
     print(f"{count} queries have data")
 
-    page = (REPOSITORY / "docs" / "operations" / "monitoring.md").read_text()
+    page = (REPOSITORY / "docs" / "operations" / "metrics.md").read_text()
     scrapes = (node.wire().get("/firn/metrics", headers={"authorization": f"Bearer {TOKEN}"}, sign=False)
                for node in cluster.nodes)
     served = {name for scrape in scrapes for name in re.findall(r"^# TYPE (\S+)", scrape.body.decode(), re.MULTILINE)}

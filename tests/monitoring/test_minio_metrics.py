@@ -126,7 +126,7 @@ def test_version_3_selects_groups_by_path(used):
 
 
 def test_every_name_of_version_2_is_documented(used):
-    page = (REPOSITORY / "docs" / "operations" / "monitoring.md").read_text()
+    page = (REPOSITORY / "docs" / "operations" / "metrics.md").read_text()
     patterns = [re.sub(r"{(.*?)}", lambda choices: f"({choices[1].replace(',', '|')})", name)
                 for name in re.findall(r"`(minio_[\w{},]+)`", page.partition("### Missing names")[0])]
     served = {name.partition("{")[0] for path in ("cluster", "node", "bucket", "resource")

@@ -69,7 +69,7 @@ def test_metrics_tell_that_a_drive_has_died(make_server, rng):
 def test_every_metric_is_on_the_page_for_operators(make_server):
     server = make_server(flags=["--metrics-public", "--access-log", "-"]).start()
     await_metrics(server, {"firn_objects_below_full_redundancy": 0})
-    page = (REPOSITORY / "docs" / "operations" / "monitoring.md").read_text()
+    page = (REPOSITORY / "docs" / "operations" / "metrics.md").read_text()
     told = re.findall(r"^# TYPE (\S+)", server.wire().get("/firn/metrics", sign=False).body.decode(), re.MULTILINE)
     assert set(told) <= set(re.findall(r"^\| `(firn_\w+)", page, re.MULTILINE))
 
