@@ -18,7 +18,7 @@ struct Md5Alongside {
 /// each other, so a core's vector unit idles over a single one; a lane more costs next to nothing.
 struct Md5Kernel {
   size_t lanes;       ///< Bodies in one call, no more and no fewer.
-  size_t worth_from;  ///< With fewer bodies, a narrower unit, or one after the other, is faster.
+  size_t worth_from;  ///< With fewer bodies, a narrower kernel or sequential hashing is faster.
   /// `alongside` is memory as long as the blocks, needed after them: few lanes leave time to fetch it.
   void (*blocks)(uint32_t (*states)[kMd5StateWords], const uint8_t* const* data, size_t block_count,
                  const Md5Alongside& alongside);

@@ -77,7 +77,7 @@ constexpr int kRotations[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 2
 #endif
 }
 
-/// `sum` and what the round makes of the other three words; `b` is the one that comes last.
+/// `sum` plus the round function of the other three words. `b` is the last to be computed.
 template <unsigned Round>
 [[gnu::always_inline]] inline Vector mixed(Vector sum, Vector b, Vector c, Vector d) {
   if constexpr (Round == 3) return sum + (c ^ (b | ~d));
@@ -100,10 +100,10 @@ template <unsigned Round>
 #endif
 }
 
-/// What a block's steps add.
+/// The terms that a block's steps add.
 struct Terms {
   Vector words[kWords];  ///< Word w of each lane's block.
-  /// kSines, read from memory, where one instruction gives a constant to all lanes: spelled out it would take three.
+  /// kSines in memory: broadcasting a constant from there takes one instruction, and from an immediate three.
   const uint32_t* sines;
 };
 
@@ -128,7 +128,7 @@ template <unsigned I>
 }
 
 #if FIRN_MD5_LANES > 2
-/// Four words of one body: what every vector unit moves about at no more than a cycle's cost.
+/// Four words of one body. Every vector unit can shuffle them in one cycle.
 typedef uint32_t Quad __attribute__((vector_size(4 * sizeof(uint32_t))));
 
 [[gnu::always_inline]] inline Quad load(const uint8_t* bytes) {
@@ -163,7 +163,7 @@ using LaneNumbers = Numbers<0, 1, 2, 3, 4, 5, 6, 7>;
 using LaneNumbers = Numbers<0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15>;
 #endif
 
-/// Of each quad four words: 0 to 3 name those of `low`, 4 to 7 those of `high`.
+/// Selects four words for each quad: indices 0 to 3 from `low`, 4 to 7 from `high`.
 template <size_t W0, size_t W1, size_t W2, size_t W3, size_t... I>
 [[gnu::always_inline]] inline Vector pick(Vector low, Vector high, Numbers<I...> /*lanes*/) {
   constexpr size_t kFrom[4] = {W0, W1, W2, W3};

@@ -9,8 +9,8 @@
 
 namespace firn {
 
-/// Where large buffers lie while there is room: `Buffer::kRegions` regions that stay where they are, so that the kernel
-/// can be told of them once.
+/// The arena for large buffers: `Buffer::kRegions` regions at fixed addresses, so that they are registered with the
+/// kernel only once.
 ///
 /// Threads: any. Memory: address space is taken at once, memory when it is first touched; none is given back.
 class BufferArena {
@@ -19,7 +19,7 @@ class BufferArena {
   BufferArena(const BufferArena&) = delete;
   BufferArena& operator=(const BufferArena&) = delete;
 
-  /// Whole pages within one region, or null where no region has a run so long.
+  /// Allocates contiguous pages within one region. Null if no region has enough.
   std::byte* take(std::size_t bytes);
   /// Whether it was the arena's.
   bool give(std::byte* memory, std::size_t bytes);

@@ -12,7 +12,7 @@
 
 namespace firn::config {
 
-/// Who gave a value; a later one prevails.
+/// The origin of a value, in rising order of precedence.
 enum class Source : std::uint8_t { file, minio, firn, flag };
 
 /// A setting as given, before it is understood.
@@ -27,7 +27,7 @@ struct Value {
   bool is_one_text = false;
 };
 
-/// What was given, by key; unset where only the default is left.
+/// The configured values by key. Unset where the default applies.
 using Values = std::array<std::optional<Value>, kKeys>;
 using Warnings = std::vector<std::string>;
 
@@ -39,7 +39,7 @@ inline const std::optional<Value>& given(const Values& values, Key key) {
 /// Replaces each value of `under` for which `over` has one.
 void lay_over(Values& under, const Values& over);
 
-/// What the command line says, or what it asks to print.
+/// The parsed command line: settings, or text to print.
 struct CommandLine {
   Values values;
   std::string config_path;
@@ -59,7 +59,7 @@ Result<Values> parse_yaml(const std::string& bytes, const std::string& path, con
 /// Ignores letter case and accepts "-" for "_". Null if there is no such setting.
 const Setting* find_yaml_key(std::string_view name);
 
-/// Understands what was given; texts for people in its errors.
+/// Parses and validates the values. Error messages are for the operator.
 Result<Config> understand(const Values& values);
 /// The drive directories that `values` name, of all nodes if they are URLs. Empty if the setting is invalid.
 std::vector<std::filesystem::path> named_directories(const Values& values);

@@ -5,9 +5,9 @@
 
 namespace firn {
 
-/// Opens a file by `lacks`, which says whether it failed because the process or the machine had no descriptor left, and
-/// again while that is so: it passes, and is no fault of a drive. For those who take no "later" for an answer without
-/// stopping for good. Blocks, a minute at most.
+/// Retries an open while the process or machine is out of file descriptors, which is transient and not a drive fault.
+/// `lacks` attempts the open and returns whether it failed for that reason. For callers that treat any error as fatal.
+/// Blocks for at most a minute.
 template <class Open>
 void await_descriptor(Open lacks) {
   constexpr std::chrono::milliseconds kPause{10};

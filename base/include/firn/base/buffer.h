@@ -10,7 +10,7 @@
 
 namespace firn {
 
-/// What O_DIRECT asks of addresses, offsets and lengths, and the unit of every on-disk layout.
+/// The O_DIRECT alignment of addresses, offsets and lengths, and the unit of every on-disk layout.
 inline constexpr std::size_t kPageBytes = 4096;
 
 constexpr std::uint64_t round_up_to_page(std::uint64_t bytes) { return (bytes + kPageBytes - 1) & ~(kPageBytes - 1); }
@@ -51,7 +51,7 @@ class Buffer {
   MutableBytes span() { return {data_, size_}; }
   ByteView view() const { return {data_, size_}; }
 
-  /// What the calling thread keeps for its next buffers; never more than `kCachedBytesMax`.
+  /// The size of the calling thread's buffer cache, at most `kCachedBytesMax`.
   static std::size_t cached_bytes();
   /// Some eight stripes of one shard: enough that a busy connection never asks malloc, too little to matter per thread.
   static constexpr std::size_t kCachedBytesMax = std::size_t{8} << 20;
@@ -60,9 +60,9 @@ class Buffer {
   /// Sets the size of the shared cache. Thread-safe.
   static void set_shared_bytes_max(std::size_t bytes);
 
-  /// Buffers of `kSharedBlockBytes` and more lie in these regions while there is room: what eight large uploads stream
-  /// through. They stay where they are for as long as the process lives, so io_uring can be told of them once, instead
-  /// of looking for their pages with each request.
+  /// Buffers of at least `kSharedBlockBytes` are allocated in these regions while there is space, which suffices for
+  /// eight large uploads. The regions never move, so they are registered with io_uring once, and the kernel need not
+  /// look up their pages for each request.
   static constexpr std::size_t kRegions = 4;
   static constexpr std::size_t kRegionBytes = std::size_t{16} << 20;
   static constexpr std::size_t kSharedBlockBytes = std::size_t{64} << 10;

@@ -5,7 +5,7 @@
 
 namespace firn {
 
-/// Milliseconds since 1970, UTC: what S3 calls Last-Modified, and every stamp we store.
+/// Milliseconds since 1970, UTC. Used for S3's Last-Modified and every stored timestamp.
 using UnixMs = std::int64_t;
 
 /// The only door to time. Real: `system_clock_source()`. Tests set their own.

@@ -8,7 +8,8 @@
 
 namespace firn {
 
-/// PEM files of mutual TLS between nodes: each side shows `certificate_path` and accepts what `authority_path` signed.
+/// PEM files for mutual TLS between nodes. Each side presents `certificate_path` and trusts certificates signed by
+/// `authority_path`.
 struct PeerTls {
   std::string certificate_path;
   std::string key_path;
@@ -16,13 +17,13 @@ struct PeerTls {
   friend bool operator==(const PeerTls&, const PeerTls&) = default;
 };
 
-/// Shorter cluster keys are refused: what proves them crosses the wire, and could be searched for offline.
+/// Shorter cluster keys are rejected: proofs of the key cross the network and allow an offline brute-force search.
 inline constexpr std::size_t kClusterKeyBytesMin = 16;
 
-/// Who a node is to its peers, and how both prove it. The key itself never crosses the wire.
+/// A node's identity and credentials for peer authentication. The key itself is never sent.
 struct ClusterIdentity {
   Uuid cluster;     ///< All zero before a cluster is formed.
-  NodeId node;      ///< Of this process.
+  NodeId node;      ///< The local node.
   std::string key;  ///< FIRN_CLUSTER_KEY.
   std::optional<PeerTls> tls;
   std::string accepted_key = {};  ///< FIRN_ACCEPTED_CLUSTER_KEY: as good as `key`, unless it is empty.

@@ -10,7 +10,7 @@
 
 namespace firn {
 
-/// Hash functions S3 asks for.
+/// The hash functions that S3 requires.
 enum class HashAlgorithm : std::uint8_t { md5, sha1, sha256, sha512 };
 
 /// Running MD5, SHA-1, SHA-256 or SHA-512 (OpenSSL). Not thread-safe.

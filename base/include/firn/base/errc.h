@@ -10,21 +10,21 @@ namespace firn {
 enum class Errc : std::uint16_t {
   // Ours: a bug or a machine in trouble.
   internal,
-  io_error,    ///< A drive or file answered EIO or the like; the drive is fenced by whoever sees this on a write.
+  io_error,    ///< A drive or file returned EIO or similar. After a write, the caller fences the drive.
   drive_out,   ///< The drive is fenced, absent or closed.
   drive_full,  ///< No segment may be taken without eating into the drive's reserve.
-  corrupt,     ///< A checksum, magic or identity did not match what was asked for.
+  corrupt,     ///< A checksum, magic number or identity did not have the expected value.
   not_found,   ///< An extent, record or configuration entry that is not there.
   already_exists,
   stale_epoch,          ///< An append under a set epoch older than the drive holds.
   stale_lease,          ///< First holder for an extent whose write lease is closed.
   unsupported_version,  ///< A format or command version this build does not know.
   ambiguous,            ///< A proposal whose outcome is not known (leader lost, log failed).
-  cancelled,            ///< The server is stopping, or the peer went away.
+  cancelled,            ///< The server is stopping, or the peer disconnected.
   source_changed,       ///< A by-reference copy whose source version is no longer current: read it again.
 
   // Capacity.
-  slow_down,               ///< Admission refused: memory or queue bounds reached.
+  slow_down,               ///< Not admitted: a memory or queue limit is reached.
   durability_unavailable,  ///< Fewer drives are in than a durable write needs.
   insufficient_storage,
   request_timeout,
@@ -90,8 +90,7 @@ enum class Errc : std::uint16_t {
   invalid_bucket_acl,
 
   // Between nodes.
-  drive_unreachable,  ///< The node that has the drive can't be reached, or fell silent: what was asked may have
-                      ///< happened.
+  drive_unreachable,  ///< The drive's node is unreachable or timed out. The operation may have taken effect.
 
   // Feature level 2.
   feature_level_required,  ///< The request needs `firn raise-level` first.

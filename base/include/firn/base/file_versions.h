@@ -6,8 +6,8 @@
 
 namespace firn {
 
-/// What tells one content of some files from another without reading them: inode and time of change. Files that are
-/// renamed into place and links that are turned elsewhere are seen too; a file that is not there has its own value.
+/// Detects a change to a file without reading it, by inode and change time. This includes a file renamed into place and
+/// a retargeted link. A missing file has a distinct value.
 struct FileVersion {
   std::uint64_t inode = 0;
   std::int64_t changed_ns = 0;

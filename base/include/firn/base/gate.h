@@ -19,10 +19,10 @@ class Gate {
   [[nodiscard]] bool enter();
   void leave();
   bool closed() const { return closed_; }
-  /// Lets nobody in any more, then waits until all have left, also when the caller is cancelled meanwhile.
+  /// Rejects new entries, then waits for all passes to be released, even if the caller is cancelled.
   boost::asio::awaitable<void> close();
 
-  /// Leaves when it goes out of scope.
+  /// Leaves the gate when it goes out of scope.
   class Pass {
    public:
     explicit Pass(Gate& gate) : gate_(&gate) {}

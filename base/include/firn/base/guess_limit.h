@@ -13,8 +13,8 @@
 
 namespace firn {
 
-/// A token bucket of wrong secrets for each name. It is asked before the secret is compared, so it
-/// slows down guessing. Names that share a slot share its budget, but nobody can choose the slot.
+/// A token bucket of failed attempts for each name. It is checked before the secret is compared, so it slows down
+/// guessing. Names that share a slot share its budget, but a client cannot choose the slot.
 ///
 /// Threads: one. Memory: 32 KiB.
 class GuessLimit {

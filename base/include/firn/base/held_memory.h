@@ -4,8 +4,8 @@
 
 namespace firn {
 
-/// Memory of buffers that the kernel may still read or write, though whoever asked for that has gone on without it. A
-/// buffer in it that is given up meanwhile is nobody's until this goes.
+/// Pins buffer memory that the kernel may still read or write after the caller has abandoned the I/O. A buffer that is
+/// freed meanwhile is not reused until this object is destroyed.
 ///
 /// Threads: any.
 class HeldMemory {

@@ -19,7 +19,7 @@ struct Id {
 
 using BucketId = Id<struct BucketTag, std::uint64_t>;    ///< Never reused; a bucket made again has another.
 using LeaseId = Id<struct LeaseTag, std::uint64_t>;      ///< Right of one gateway incarnation to name new extents.
-using SetId = Id<struct SetTag, std::uint32_t>;          ///< A stripe set: k+m places.
+using SetId = Id<struct SetTag, std::uint32_t>;          ///< A stripe set: k+m shard slots.
 using SetEpoch = Id<struct SetEpochTag, std::uint32_t>;  ///< Rises with each change of a set's members or states.
 using DriveIndex =
     Id<struct DriveIndexTag, std::uint16_t>;       ///< A drive's number in its cluster; a replaced drive keeps it.
@@ -42,7 +42,8 @@ struct ExtentId {
 };
 std::string to_string(const ExtentId& extent);  ///< "lease-counter" in hexadecimal.
 
-/// The place of a change in its metadata group's history. Orders versions of a key; unique for ever within a group.
+/// The position of a change in its metadata group's log. Orders the versions of a key, and is never reused within a
+/// group.
 struct VersionOrder {
   std::uint32_t shard_epoch = 0;
   std::uint64_t log_index = 0;

@@ -16,12 +16,12 @@ enum class Level : int { trace, debug, info, warn, error, off };
 /// `info` until set.
 void set_level(Level level);
 Level level();
-/// By name, as the configuration spells it; false when there is no such level.
+/// Parses a level name from the configuration. False if there is no such level.
 [[nodiscard]] bool parse(std::string_view name, Level& level);
 
 bool enabled(Level level);
 
-/// `text` as one line. Control characters are written escaped: what clients send can't forge a line.
+/// Writes `text` as one line. Control characters are escaped, so client input cannot forge a line.
 void write(Level level, std::string_view text);
 
 namespace detail {

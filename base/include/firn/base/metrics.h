@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-/// What the process counts, for Prometheus.
+/// The process's Prometheus metrics.
 ///
 /// A metric is registered once and its reference kept: `static Counter& gets = metrics().counter(…)` or a member.
 /// Threads: all from anywhere. Counting takes no lock and, up to `kMetricCells` threads, shares no cache line.
@@ -41,7 +41,7 @@ class Gauge {
   void set(std::int64_t value) { value_.store(value, std::memory_order_relaxed); }
   void add(std::int64_t change) { value_.fetch_add(change, std::memory_order_relaxed); }
   std::int64_t value() const { return value_.load(std::memory_order_relaxed); }
-  /// What it measured is gone or unknown: it is left out of the text until it is set again.
+  /// Omits the gauge from the output until it is set again, because its subject is gone or unknown.
   void unset() { set(kUnset); }
   bool is_set() const { return value() != kUnset; }
 
@@ -53,13 +53,13 @@ class Gauge {
 /// How often a value fell into each bucket: latencies in seconds, sizes in bytes.
 class Histogram {
  public:
-  /// Upper bounds, rising, each inclusive; what lies above the last is counted too.
+  /// Inclusive upper bounds in ascending order. Values above the last are counted too.
   explicit Histogram(std::vector<double> upper_bounds);
   ~Histogram();
   void observe(double value);
 
   struct Reading {
-    std::vector<std::uint64_t> counts;  ///< One per bound and one for what lies above; not cumulative.
+    std::vector<std::uint64_t> counts;  ///< One per bound, plus the overflow bucket. Not cumulative.
     double sum = 0;
   };
   Reading read() const;

@@ -7,7 +7,7 @@
 
 namespace firn {
 
-/// From the kernel's generator. Only it is good enough for ids and secrets.
+/// Uses the kernel's random generator, which ids and secrets require.
 Uuid random_uuid();
 /// `count` characters drawn evenly from `alphabet`.
 std::string random_text(std::string_view alphabet, std::size_t count);

@@ -6,7 +6,7 @@
 
 namespace firn {
 
-/// Bytes a second of work that goes on in the background, over the last seconds.
+/// The throughput of background work over the last few seconds, in bytes per second.
 ///
 /// Threads: `count` from one at a time, the rest from any.
 class RateMeter {
@@ -14,7 +14,7 @@ class RateMeter {
   using Time = std::chrono::steady_clock::time_point;
   static constexpr std::chrono::seconds kWindow{5};
 
-  /// So many were done by `now`; to be called with 0 now and then, or the rate of the last ones stays.
+  /// Adds `bytes` completed by `now`. Call it periodically with 0 when idle, or the last rate persists.
   void count(std::uint64_t bytes, Time now) {
     total_ += bytes;
     window_bytes_ += bytes;

@@ -7,10 +7,10 @@
 
 namespace firn {
 
-/// Why a start, or a tool on stopped drives, does not go on: what it was told and what it found don't fit.
+/// The error of a startup or an offline tool whose configuration does not match the state it found.
 inline Error refusal(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 
-/// Why what an administrator asks a running server for is not done.
+/// The error with which a running server rejects an admin request.
 inline Error denial(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
 
 }  // namespace firn

@@ -12,8 +12,8 @@
 
 namespace firn {
 
-/// Which refusals are worth a line in the log: a node that is refused tries again several times a second, and clients
-/// of a store that is full do so thousands of times.
+/// Rate-limits the logging of rejections. A rejected node retries several times a second, and the clients of a full
+/// store thousands of times.
 ///
 /// Threads: any. Memory: `kLinesMax` kinds. While as many were logged within `kPause`, no other is: a caller without
 /// the key may claim to be any node.
@@ -42,7 +42,7 @@ class RefusalLog {
     logged_.emplace(kind, Line{now});
     return 0;
   }
-  /// The same for what a node is refused for, where the count is of no interest.
+  /// Like `due`, for the rejection of a node, without the count.
   bool is_due(NodeId node, const std::string& reason, Time now) {
     return due(std::to_string(node.value) + " " + reason, now).has_value();
   }

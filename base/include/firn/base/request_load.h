@@ -41,7 +41,7 @@ class RequestLoad {
   bool is_busy_ = false;
 };
 
-/// That of this process.
+/// The process-wide instance.
 RequestLoad& request_load();
 
 /// The pause after a step of background work that has moved `bytes`. It keeps the work within its rate. If `load` is

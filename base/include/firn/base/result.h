@@ -12,8 +12,8 @@
 
 namespace firn {
 
-/// Why something failed. `detail` is for our log alone and may name hosts and paths; `message` replaces the S3 answer's
-/// standard text when the client can be told more, and never names our machines.
+/// The cause of a failure. `detail` is only logged, and may name hosts and paths. `message`, if set, replaces the
+/// standard text of the S3 response, and never names a server.
 struct Error {
   Errc code = Errc::internal;
   std::string detail;
@@ -130,7 +130,7 @@ class [[nodiscard]] Result {
   };
 };
 
-/// What every asynchronous operation returns: awaited on an io thread, it yields a Result.
+/// The return type of every asynchronous operation. Awaited on an io thread, it yields a Result.
 template <class T = Unit>
 using Task = boost::asio::awaitable<Result<T>>;
 
@@ -139,7 +139,7 @@ using Task = boost::asio::awaitable<Result<T>>;
 #define FIRN_CONCAT_(a, b) a##b
 #define FIRN_CONCAT(a, b) FIRN_CONCAT_(a, b)
 
-/// In a coroutine: gives the Result's failure to the caller, or goes on.
+/// In a coroutine: returns the Result's failure, if any, to the caller.
 #define CO_TRY(expr)                                                                            \
   do {                                                                                          \
     if (auto firn_result_ = (expr); !firn_result_) co_return std::move(firn_result_).failure(); \

@@ -59,7 +59,7 @@ class Runtime {
 
   /// Starts the io threads and returns at once.
   void start();
-  /// Stops the contexts and joins every thread. What is still queued is dropped: gates must be closed before.
+  /// Stops the contexts and joins every thread. Queued work is dropped, so close all gates first.
   void stop();
 
  private:
@@ -89,7 +89,7 @@ Task<T> run_blocking(Runtime& runtime, std::function<Result<T>()> work, Pool poo
       } catch (...) {
         thrown = std::current_exception();
       }
-      work = nullptr;  // What it captured is gone before the caller goes on.
+      work = nullptr;  // Destroy the captures before the caller resumes.
       boost::asio::post(guard.get_executor(), [handler = std::move(handler), thrown = std::move(thrown),
                                                result = std::move(result)]() mutable {
         std::move(handler)(std::move(thrown), std::move(result));

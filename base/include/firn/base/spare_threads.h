@@ -12,8 +12,8 @@
 
 namespace firn {
 
-/// How long a drive may take over one call: longer than any that is well does, shorter than clients wait. Counted in so
-/// many steps, so that a process that was stopped for a while does not blame its drives.
+/// The timeout of one drive call: longer than a healthy drive takes, and shorter than clients wait. It is counted in
+/// steps, so that a process that was suspended does not blame its drives.
 inline constexpr std::chrono::milliseconds kDrivePatience{20'000};
 inline constexpr unsigned kPatienceSteps = 20;
 
@@ -22,12 +22,12 @@ inline constexpr unsigned kPatienceSteps = 20;
 void run_on_spare_thread(std::function<void()> call);
 /// Tries again to start a thread for calls that wait because the process had reached its task limit.
 void retry_spare_thread();
-/// Whether this thread is one of them. Nobody need fear for it.
+/// Whether the caller is on a spare thread, where a call may safely hang.
 bool on_spare_thread();
-/// Nobody waits any more for a call on such a thread: it may still be under way when the process ends.
+/// Records that a call on a spare thread was abandoned. It may still be running when the process exits.
 void give_up_on_call();
 
-/// All drives may hang for a while. Patience with single ones begins when that is over, or has taken too long.
+/// All drives may stall together. The per-drive timeout starts when the stall ends or has lasted `patience`.
 struct Stall {
   std::chrono::seconds patience{0};
   std::function<bool(const std::vector<bool>& returned)> is_over;  ///< Looked at once a second.

@@ -8,14 +8,14 @@
 
 namespace firn {
 
-// Files that say something by being there. What is made or removed is so on the drive when the call returns. All block;
-// failures are Errc::io_error and name the path.
+// Marker files. Creation and removal are durable on return. All functions block. Failures are Errc::io_error and name
+// the path.
 
-/// False, too, when it can't be told.
+/// Also false on an error.
 bool is_present(const std::filesystem::path& path);
 /// An empty file. There already: nothing to do.
 Result<> make_file(const std::filesystem::path& path);
-/// With all that is in it. Not there: nothing to do.
+/// Removes recursively. Succeeds if the path does not exist.
 Result<> remove_path(const std::filesystem::path& path);
 Result<> sync_folder(const std::filesystem::path& path);
 

@@ -7,8 +7,8 @@
 
 namespace firn {
 
-/// A handler for a coroutine that nobody awaits: what it threw goes to the log as the end of `what`, which outlives it.
-/// Keeps `kept` until then.
+/// A completion handler for a detached coroutine. Logs any exception under the name `what`, which must outlive the
+/// handler. Keeps `kept` alive until completion.
 template <class... Kept>
 auto logs_thrown(const char* what, Kept... kept) {
   return [what, ... kept = std::move(kept)](const std::exception_ptr& thrown) {

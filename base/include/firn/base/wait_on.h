@@ -29,7 +29,7 @@ boost::asio::awaitable<void> keep_promise(boost::asio::awaitable<T> task, std::p
   }
 }
 
-/// Begins a task on an io thread. The future has what it answers or throws.
+/// Starts a task on an io thread. The future receives its result or exception.
 template <class T>
 std::future<T> begin_on(boost::asio::io_context& context, boost::asio::awaitable<T> task) {
   std::promise<T> promise;

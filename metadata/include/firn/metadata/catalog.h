@@ -65,8 +65,8 @@ struct Table {
   TableState state = TableState::live;
   TableName name;
   TablePointer pointer;
-  Revision version = kAbsent;   ///< Of the last commit, or of staging or dropping the table.
-  Revision releases = kAbsent;  ///< Of the last ReleaseFiles that named a key, or of the row's creation.
+  Revision version = kAbsent;   ///< The revision of the last commit, or of staging or dropping the table.
+  Revision releases = kAbsent;  ///< The revision of the last ReleaseFiles with a key, or of the row's creation.
   /// kAbsent if settled. Otherwise the revision of the last command that may have left pins on unreachable files.
   Revision unsettled = kAbsent;
   UnixMs unsettled_ms = 0;   ///< The time of that command.

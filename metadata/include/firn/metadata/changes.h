@@ -54,7 +54,7 @@ struct Change {
     catalog_changed = 16,
   };
   Kind kind = Kind::put;
-  std::string key;  ///< Of the object or the entry.
+  std::string key;  ///< The object's or entry's key.
   VersionId version = {};
   bool delete_marker = false;
   std::uint64_t size_bytes = 0;

@@ -18,9 +18,9 @@ namespace firn::metadata {
 struct NewExtent {
   ExtentId extent;
   SetId set;
-  SetEpoch epoch;  ///< The commit is refused (Errc::stale_epoch) if the set's fence has passed it.
+  SetEpoch epoch;  ///< The commit fails with Errc::stale_epoch if the set's fence is higher.
   std::uint64_t extent_bytes = 0;
-  std::uint32_t missing = 0;  ///< Shards that repair owes.
+  std::uint32_t missing = 0;  ///< Shards pending repair.
 };
 
 /// The bytes of a new object or part: given inline, or as slices of extents. Slices may name extents of `extents` (new
@@ -64,13 +64,13 @@ struct DeleteObject {
   bool bypass_governance = false;
   std::optional<std::uint64_t> if_match_size = {};  ///< Needs feature level 2.
   std::optional<UnixMs> if_match_modified_ms = {};  ///< Compared in whole seconds. Needs feature level 2.
-  Cause cause = {};                                 ///< That of the first key counts for all.
+  Cause cause = {};                                 ///< The first key's cause applies to all.
 };
 struct Deleted {
   /// precondition_failed, no_such_key under If-Match, object_pinned, table_unsettled or object_locked.
   std::optional<Errc> failure;
   bool existed = false;
-  std::string message = {};  ///< For the client, if there is more to say than `failure`: names the pinning table.
+  std::string message = {};              ///< Optional detail for the client: names the pinning table.
   std::optional<VersionId> marker = {};  ///< The delete marker that was added or removed.
 };
 
@@ -154,11 +154,11 @@ struct CompleteUpload {
   Uuid upload;
   std::vector<CompletedPart> parts;
   Conditions conditions;
-  std::string expected_checksum;  ///< Raw CRC of the whole that the client sent, of either type; empty if none.
+  std::string expected_checksum;  ///< The client's raw full-object CRC, of either type. Empty if none.
   std::optional<std::uint64_t> expected_size;
   Cause cause = {};
 };
-/// How a complete came out; a replay of one that succeeded answers the same again.
+/// The result of completing an upload. A retry of a successful completion returns the same result.
 struct Completed {
   Committed committed;
   Checksum checksum;
@@ -191,7 +191,7 @@ class Client {
   /// How many groups the cluster's metadata has. Whatever names a bucket, an extent or a lease is that of one group
   /// (groups.h), and bodies refer to extents of their bucket's group alone.
   virtual std::uint16_t groups() const { return 1; }
-  /// The client that asks this group alone: for leases, which each grants by itself.
+  /// A client for this group only. Used for leases, which each group grants independently.
   virtual Client& group(GroupId) { return *this; }
 
   /// Returns when this node's copy of group 0, or of this client's one group, has every write acknowledged before the
@@ -274,16 +274,16 @@ class Client {
   // Garbage collection and repair.
   /// The free queue behind the entry `after` (0: from its beginning).
   virtual Task<std::vector<FreedExtent>> list_freed(std::uint64_t after, std::size_t limit) = 0;
-  /// Errc::conditional_request_conflict unless the recorded map's version is `map_version`: a drive that has come in
-  /// since was not told to forget what is dropped.
+  /// Errc::conditional_request_conflict unless the stored map has `map_version`: a drive that was marked in since then
+  /// has not received the deletions.
   virtual Task<> drop_freed(std::vector<std::uint64_t> sequences, std::uint64_t map_version) = 0;
-  /// For each extent: whether it may still be needed (has a holder, waits in the free queue, or its lease is open).
+  /// Whether each extent may still be needed: it is referenced, is in the free queue, or has an open lease.
   virtual Task<std::vector<bool>> needed(std::vector<ExtentId> extents) = 0;
   virtual Task<std::vector<DegradedExtent>> list_degraded(ExtentId after, std::size_t limit) = 0;
-  /// Adds to what is recorded missing of extents that have holders.
+  /// Records more shards as missing. Ignores unreferenced extents.
   virtual Task<> mark_missing(std::vector<DegradedExtent> extents) = 0;
-  /// Takes from it. Errc::stale_epoch, and nothing is taken, when a set's drives have changed since: another drive in
-  /// the place owes the shard.
+  /// Clears the missing marks of shards. Fails with Errc::stale_epoch and clears nothing if a set's drives have
+  /// changed, because the slot's new drive still needs the shard.
   virtual Task<> mark_good(std::vector<GoodShards> extents) = 0;
   /// Every extent of a set that has a holder, in id order: repair of a replaced drive compares it with its peers'
   /// indexes.

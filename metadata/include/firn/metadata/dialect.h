@@ -8,7 +8,7 @@
 
 namespace firn::metadata {
 
-/// Whose S3 behaviour a bucket has: docs/operations/from-minio.md. The numbers are on disk.
+/// Whether a bucket behaves as in AWS or in MinIO: docs/operations/from-minio.md. The numbers are on disk.
 enum class BucketDialect : std::uint8_t { aws = 0, minio = 1 };
 
 /// The bucket's entry (kDialectKind, kDialectKey). A bucket with AWS's dialect has none.

@@ -8,8 +8,8 @@
 #include "firn/metadata/catalog.h"
 #include "firn/metadata/client.h"
 
-/// The credentials of a staged table know only its name and UUID. For a day after a table has given up a name, an
-/// idempotency outcome leads from these to its id.
+/// The credentials of a staged table contain only its name and UUID. For a day after a table loses a name, an
+/// idempotency outcome maps these to its id.
 namespace firn::metadata {
 
 /// No client can send a line feed in an Idempotency-Key.

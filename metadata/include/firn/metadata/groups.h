@@ -13,13 +13,13 @@ using GroupId = Id<struct GroupTag, std::uint16_t>;
 /// Each takes up to 64 MiB of memory, and seven threads, of every node.
 inline constexpr std::uint16_t kGroupsMax = 16;
 
-/// Numbers of buckets, leases and the like say which group gave them out: those of group 0 are below 2^63; the others'
-/// have the top bit, eleven bits for the group, and 52 of their own.
+/// The ids of buckets, leases and so on encode the group that issued them. Group 0 uses ids below 2^63. Other groups
+/// set the top bit, followed by 11 bits of group number and a 52-bit counter.
 inline constexpr std::uint64_t kGroupMark = 1ULL << 63;
 inline constexpr unsigned kGroupShift = 52;
 inline constexpr std::uint64_t kGroupNumbers = 1ULL << kGroupShift;
 
-/// What all numbers of the group have in common.
+/// The high bits shared by all ids of the group.
 constexpr std::uint64_t group_mark(GroupId group) {
   return group.value == 0 ? 0 : kGroupMark | std::uint64_t{group.value} << kGroupShift;
 }
@@ -51,12 +51,12 @@ class ReadToken {
 /// No lease of the group is lower. Lease 0 marks inline bodies, in every group.
 constexpr LeaseId first_lease(GroupId group) { return {group_mark(group) + 1}; }
 
-/// Configuration entries that say of which leases a drive was swept begin so. Groups that have lost changes forget
-/// them: drives may hold extents of those leases again that no object has.
+/// The prefix of the configuration entries that record which leases were swept on a drive. A group that has lost
+/// changes deletes them, because those leases may have orphans again.
 inline constexpr std::string_view kSweptEntries = "sweep/";
 
-/// The configuration entry with the root credential of a machine by itself. A cluster that is restored from a backup
-/// leaves it out: its nodes are given theirs, and send each other all that is in the metadata.
+/// The configuration entry with a standalone server's root credential. A restore into a cluster omits it: nodes have
+/// the credential in their configuration, and all metadata is sent between them.
 inline constexpr std::string_view kRootEntry = "root-credential";
 
 }  // namespace firn::metadata

@@ -12,20 +12,20 @@ namespace firn::metadata {
 /// words).
 struct DriveRecord {
   DriveIndex index;
-  Uuid uuid;  ///< Zero until a node that was let in has formatted it.
+  Uuid uuid;  ///< Zero until the admitted node has formatted the drive.
   std::string domain;
   bool out = false;
-  bool leaving = false;  ///< To be emptied: what it holds moves to other drives, and nothing comes to it.
+  bool leaving = false;  ///< Draining: its shards move to other drives, and it gets no new ones.
   bool closing = false;  ///< Its node is about to stop: new extents go to sets without it, as far as there can be such.
-  std::uint64_t capacity_bytes = 0;  ///< Of its file system, roughly: how much it is to have. 0: not told yet.
-  std::string zone = {};             ///< Where its node stands; empty: not told, or not by all nodes yet.
+  std::uint64_t capacity_bytes = 0;  ///< Approximate file system size, for placement. 0: not reported yet.
+  std::string zone = {};             ///< Its node's zone. Empty until all nodes have reported one.
 };
-/// A place of a set whose shard moves, or has moved, from one drive to the member of today.
+/// A shard slot that is moving, or has moved, from another drive to the set's current member.
 struct MoveRecord {
   std::uint8_t shard = 0;
   DriveIndex from;
   Uuid from_uuid;
-  bool done = false;  ///< The member holds all that `from` had taken. Until then both are read.
+  bool done = false;  ///< The member has all shards written to `from`. Until then both are read.
 };
 struct SetRecord {
   SetId id;
@@ -34,16 +34,17 @@ struct SetRecord {
   std::uint8_t parity_shards = 0;
   std::vector<DriveIndex> members;
   bool open = true;
-  bool stopgap = false;                ///< Formed over what was left while drives were out.
+  bool stopgap = false;                ///< A temporary set, created while drives were out.
   std::vector<MoveRecord> moves = {};  ///< At most one for a shard: its last.
 };
-/// A node that came after the cluster began, or is to go. Those of the beginning are in every node's list.
+/// A node that joined after cluster creation, or is being removed. The founding nodes are in every node's configured
+/// list.
 struct NodeRecord {
   NodeId node;
   std::string host;
   std::uint16_t port = 0;  ///< S3's.
   bool leaving = false;
-  bool retired = false;  ///< Gone for good: its number is never used again.
+  bool retired = false;  ///< Removed permanently. Its number is never reused.
 };
 struct MapRecord {
   std::uint64_t version = 0;

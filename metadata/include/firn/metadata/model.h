@@ -44,7 +44,7 @@ enum class ChecksumAlgorithm : std::uint8_t {
 enum class ChecksumType : std::uint8_t { full_object = 0, composite = 1 };
 /// Length of a raw checksum.
 std::size_t checksum_bytes(ChecksumAlgorithm algorithm);
-/// Those of parts can be put together to that of the whole. Hashes can't: an object of parts has a composite one.
+/// The CRCs of parts can be combined into the object's CRC. Hashes cannot, so a multipart object has a composite hash.
 bool is_crc(ChecksumAlgorithm algorithm);
 
 struct Checksum {
@@ -54,11 +54,11 @@ struct Checksum {
   friend bool operator==(const Checksum&, const Checksum&) = default;
 };
 
-/// A run of bytes of an extent, or of an inline body: those have lease 0, and ids that apply chooses.
+/// A byte range of an extent or an inline body. Inline bodies have lease 0, and apply assigns their ids.
 struct Slice {
   ExtentId extent;
   SetId set;                       ///< 0 for an inline body.
-  std::uint64_t extent_bytes = 0;  ///< Of the whole extent: gives its geometry.
+  std::uint64_t extent_bytes = 0;  ///< The size of the entire extent, which determines its geometry.
   std::uint64_t offset = 0;
   std::uint64_t length = 0;
   bool is_inline() const { return extent.lease.value == 0; }
@@ -84,7 +84,7 @@ struct Retention {
   friend bool operator==(const Retention&, const Retention&) = default;
 };
 
-/// What a client may say of an object besides its bytes.
+/// The object metadata that a client can set.
 struct Attributes {
   std::string content_type, content_encoding, content_disposition, content_language, cache_control, expires;
   std::string website_redirect;
@@ -128,7 +128,7 @@ struct Tiered {
   UnixMs restored_until_ms = 0;   ///< When the local copy of a restore ends; 0: there is none.
 };
 
-/// Who or what made a change, for events. Stored by position (wire.h): append only.
+/// The origin of a change, for events. Stored by position (wire.h): append only.
 struct Cause {
   enum class Kind : std::uint8_t { request = 0, copy = 1, lifecycle = 2, maintenance = 3, form = 4 };
   Kind kind = Kind::request;
@@ -137,7 +137,7 @@ struct Cause {
   std::string request_id = {};
 };
 
-/// One object version: everything HEAD and GET answer from.
+/// One object version, with all metadata that HEAD and GET need.
 struct Object {
   VersionOrder order;  ///< Its identity: names it as a holder of extents.
   std::uint64_t size_bytes = 0;
@@ -195,7 +195,7 @@ struct Part {
   std::uint64_t stored_bytes() const { return metadata::stored_bytes(size_bytes, cipher); }
 };
 
-/// An extent known to lack shards: written while a drive was out, or found damaged.
+/// An extent with missing shards: written while a drive was out, or found damaged.
 struct DegradedExtent {
   ExtentId extent;
   SetId set;
@@ -203,7 +203,7 @@ struct DegradedExtent {
   std::uint32_t missing = 0;  ///< Bit i = shard i.
 };
 
-/// Shards of an extent that were found whole on the drives that held them under this epoch of its set.
+/// Shards of an extent that were found intact on their drives in this epoch of the set.
 struct GoodShards {
   ExtentId extent;
   SetEpoch epoch;
@@ -212,7 +212,7 @@ struct GoodShards {
 
 /// An extent that lost its last holder and waits for the drives to forget it.
 struct FreedExtent {
-  std::uint64_t sequence = 0;  ///< Counts up, in each metadata group for itself.
+  std::uint64_t sequence = 0;  ///< Increases independently in each metadata group.
   ExtentId extent;
   SetId set;
   std::uint64_t extent_bytes = 0;

@@ -32,7 +32,7 @@ class Node {
     std::filesystem::path directory;  ///< The drive's own: the node keeps to its `meta` folder.
   };
   struct Options {
-    std::vector<Drive> drives;      ///< Those that are present. At the first start all must be.
+    std::vector<Drive> drives;      ///< The drives that are present. The first start needs all.
     std::uint16_t drive_count = 0;  ///< n: all drives of the node, present or not.
     std::uint16_t losses = 0;       ///< m: how many may be lost. At least m+1 drives hold everything.
     Clock* clock = nullptr;         ///< Null: the system's.
@@ -60,39 +60,39 @@ class Node {
     std::function<void(const Error&)> failed;
     /// The cluster map was changed, by whichever node. Also called with the map as it is when the node has started.
     std::function<void(const MapRecord&)> map_changed;
-    /// Another node leads the metadata, or none (0). In a cluster only.
+    /// Called when the leader changes, with 0 if there is none. Only in a cluster.
     std::function<void(NodeId leader)> leader_changed;
   };
 
-  /// What a node of a cluster is told beside `Options`, whose `drives` and `drive_count` are those of this node alone.
-  /// `losses` is 1 where it has two drives or more: log and state are on two drives of each node.
+  /// A cluster node's settings in addition to `Options`, whose `drives` and `drive_count` cover only this node.
+  /// `losses` is 1 if it has at least two drives: each node keeps log and state on two drives.
   struct ClusterOptions {
-    /// How many of so many nodes should vote: the leader sees to it. All, where there are fewer.
+    /// The number of voters that the leader maintains for `members` nodes. In a smaller cluster, all nodes vote.
     static constexpr std::size_t voters_of(std::size_t members) { return members >= 5 ? 5 : 3; }
 
     Options local;
     NodeId node;
     Uuid cluster;
-    /// Only the first start looks at these. `voters` begin the cluster, the same list on each of them, and each must be
-    /// sure that the cluster has never begun before. All other nodes have `join` set.
+    /// Used only at the first start. `voters` bootstrap the cluster. Each must have the same list, and must know that
+    /// the cluster was never bootstrapped before. All other nodes set `join`.
     std::vector<NodeId> voters;
-    /// Begin with nothing, and follow those who lead: a node that is new, or whose drives were replaced. It asks
-    /// `peers` to be let in and gets everything from them.
+    /// Start empty, as a new node or one whose drives were replaced. The node asks `peers` to admit it, and receives
+    /// all state from them.
     bool join = false;
     std::vector<NodeId> peers;   ///< All other nodes, for as long as the node does not know its cluster's members.
-    std::size_t voters_max = 5;  ///< Never more, and of a few members no more than `voters_of` says.
+    std::size_t voters_max = 5;  ///< `voters_of` also limits the count.
     RaftTransport* transport = nullptr;  ///< Must outlive the node.
     std::chrono::milliseconds tick{50};
     std::uint32_t heartbeat_ticks = 2;
-    std::uint32_t election_ticks = 12;  ///< Without a sign of the leader for so long, a voter stands for election.
+    std::uint32_t election_ticks = 12;  ///< A voter starts an election after this long without a leader message.
     /// A voter that is silent for that long is replaced by a node that is not.
     std::chrono::milliseconds voter_lost_after{std::chrono::minutes(5)};
-    /// How often the leader looks for deleted buckets whose uploads are still there: who deleted them may have gone.
+    /// How often the leader sweeps the leftover uploads of deleted buckets, in case the deleting node has failed.
     std::chrono::milliseconds sweep_period{std::chrono::minutes(1)};
     /// How long a write or read waits for a leader before it fails.
     std::chrono::milliseconds patience{10'000};
-    /// So many entries stay in the log for a node that is away, four times as many for one that is there and behind.
-    /// One that lacks more gets a snapshot. An entry takes up to 200 bytes of memory on each node.
+    /// The log entries retained for an unreachable node. Four times as many are retained for a reachable node that
+    /// lags. A node further behind gets a snapshot. An entry takes up to 200 bytes of memory on each node.
     std::uint64_t entries_kept = 2'000'000;
     /// How many metadata groups the cluster has, from its beginning on: up to kGroupsMax.
     std::uint16_t groups = 1;
@@ -102,11 +102,11 @@ class Node {
   struct Member {
     NodeId node;
     bool voter = false;
-    bool recently_heard = false;   ///< As the leader sees it; elsewhere unknown, and false.
-    std::uint64_t last_index = 0;  ///< What the leader knows it to have.
+    bool recently_heard = false;   ///< Known only on the leader, and false elsewhere.
+    std::uint64_t last_index = 0;  ///< The leader's match index for this member.
   };
-  /// Nodes come in by asking for it (`ClusterOptions::join`). Where voters are too few, the leader makes others so
-  /// itself.
+  /// Nodes are added at their own request (`ClusterOptions::join`). The leader promotes learners if there are too few
+  /// voters.
   enum class MemberChange : std::uint8_t { make_learner, make_voter, remove };
 
   struct Status {
@@ -115,10 +115,10 @@ class Node {
     std::vector<DriveIndex> living;   ///< Drives that hold the record of the log set.
     std::uint64_t applied_index = 0;
     std::uint64_t persisted_index = 0;  ///< Entries up to it are read back on all members, out of the log.
-    std::uint64_t log_bytes = 0;        ///< In log files that can't be used again yet, on each member.
-    std::uint64_t copies_repaired = 0;  ///< Of state files, since the start.
-    bool full_size = false;             ///< As many members as there should be.
-    bool short_of_space = false;        ///< A drive is full: what adds data is refused.
+    std::uint64_t log_bytes = 0;        ///< Per member, in log files that cannot be recycled yet.
+    std::uint64_t copies_repaired = 0;  ///< State file copies repaired since startup.
+    bool full_size = false;             ///< The log set has its target number of members.
+    bool short_of_space = false;        ///< A drive is full: commands that add data are rejected.
     bool failed = false;
     std::uint32_t feature_level = 1;  ///< The rules that commands are written by, which all nodes know.
     std::uint64_t last_index = 0;     ///< In a cluster: the last entry of this node's log, committed or not.
@@ -127,7 +127,7 @@ class Node {
   struct VerifyReport {
     std::uint64_t rows = 0, objects = 0, parts = 0;
     std::uint64_t problems = 0;         ///< Rows that contradict each other or can't be read.
-    std::uint64_t copies_repaired = 0;  ///< Of state files that were damaged on one member and sound on another.
+    std::uint64_t copies_repaired = 0;  ///< Damaged state file copies restored from another member.
     std::vector<std::string> details;   ///< The first problems.
   };
 
@@ -135,10 +135,10 @@ class Node {
   /// drives are there, corrupt when acknowledged entries are damaged everywhere, already_exists when another process
   /// has them.
   static Result<std::unique_ptr<Node>> open(Runtime& runtime, Options options, Events events);
-  /// The node of a cluster. What it holds is recovered as by `open`; it serves as soon as there is a leader.
-  /// Errc::invalid_argument, with a message for people, when its drives have another number of groups.
+  /// Opens a cluster node. Recovers its state as `open` does, and serves once there is a leader.
+  /// Errc::invalid_argument, with a message for the operator, if its drives have a different number of groups.
   static Result<std::unique_ptr<Node>> open_cluster(Runtime& runtime, ClusterOptions options, Events events);
-  /// Fills new drives from a backup. Refused (Errc::already_exists) when one of them holds metadata.
+  /// Fills new drives from a backup. Errc::already_exists if one of them holds metadata.
   static Result<> restore(Runtime& runtime, Options options, const std::filesystem::path& backup);
 
   using MapEdit = std::function<void(MapRecord&)>;
@@ -149,70 +149,69 @@ class Node {
   static Result<> restore_cluster(Runtime& runtime, ClusterOptions options, const std::filesystem::path& backup,
                                   const MapEdit& change_map = {});
 
-  /// After most voters were lost for ever: what is known of the cluster on the drives of a node that is left, and with
-  /// `force` that node is the cluster's only member from then on. What was acknowledged and never reached it is lost;
-  /// other nodes that are left must begin with nothing and join again. One that starts with what it had fails
-  /// (`Events::failed`) as soon as it reaches one that goes on, after a restore too. The node to be forced must not
-  /// run.
+  /// Recovery after the permanent loss of a majority of voters. Reports the membership stored on a surviving node's
+  /// drives. With `force`, makes that node, which must be stopped, the only member. Acknowledged writes that never
+  /// reached it are lost. Other survivors must rejoin empty. A node that starts with stale state fails
+  /// (`Events::failed`) once it contacts a recovered node. The same applies after a restore.
   struct RenamedBucket {
     std::string before, now;
   };
   struct ForcedMembership {
     struct Group {
-      std::vector<NodeId> voters;   ///< As they were.
+      std::vector<NodeId> voters;   ///< Before the change.
       std::uint64_t committed = 0;  ///< Entries up to it the node knew to be acknowledged,
-      std::uint64_t last = 0;       ///< and up to here it has some, which all stand now.
+      std::uint64_t last = 0;       ///< The last log entry. All entries up to it are kept.
     };
     NodeId node;
     std::vector<Group> groups;
-    /// Of several groups one may have lost that a bucket was deleted, though another knows the next of that name: it is
-    /// there again, and called otherwise.
+    /// One group may have lost a bucket's deletion while another has a newer bucket of that name. The old bucket then
+    /// reappears under a different name.
     std::vector<RenamedBucket> renamed;
   };
   /// Errc::not_found for drives without a cluster's metadata, invalid_argument for a log that can't be forced. With
   /// several groups, one that was cut short leaves drives that no node opens until it is called again. `runtime` runs.
   static Result<ForcedMembership> force_membership(Runtime& runtime, const Options& options, bool force);
 
-  /// How many groups of metadata lie on the drives; 0 where there is no metadata.
+  /// The number of metadata groups on the drives. 0 if they hold no metadata.
   static std::uint16_t groups_on(const std::vector<Drive>& drives);
 
   struct BackupSummary {
     MapRecord map;
     std::uint64_t log_entries = 0;  ///< Applied entries, summed over all groups.
-    UnixMs time_ms = 0;             ///< Of the last entry.
+    UnixMs time_ms = 0;             ///< The time of the last entry.
   };
   /// Reads and checks a whole backup. Errc::corrupt, not_found.
   static Result<BackupSummary> inspect_backup(const std::filesystem::path& backup);
 
   virtual ~Node() = default;
   virtual Client& client() = 0;
-  /// That of group 0, as all below that says nothing of groups.
+  /// The status of group 0. The methods below also apply to group 0 unless they mention groups.
   virtual Status status() const = 0;
 
-  /// The groups of the cluster's metadata, each a node by itself with log, members and leader of its own; this one
-  /// alone where there is one. `client` is the one to ask: it knows which group has what.
+  /// The metadata groups, each a Node with its own log, members and leader. With one group, just this node. Send
+  /// requests through `client`, which routes them.
   virtual std::vector<Node*> groups() { return {this}; }
   /// Whether every group has the newest cluster map, as far as this node knows. Where one lacks it, a leader was lost
   /// amid a change: `client().cluster_map()` brings them all to it.
   virtual bool map_is_everywhere() const { return true; }
 
-  /// The drive went, or failed elsewhere: it leaves the log set, another takes its place.
+  /// Reports a removed or failed drive. Another drive replaces it in the log set.
   virtual void drive_failed(DriveIndex drive) = 0;
-  /// The drive is there again, or a new one in its place.
+  /// Reports that the drive is back, or was replaced.
   virtual void drive_returned(DriveIndex drive, std::filesystem::path directory) = 0;
-  /// The drive goes for good: later starts do without it. Whether log and state are gone from it by now: until then it
-  /// has to stay, and may be asked about again.
+  /// Removes the drive permanently, so that later starts do not need it. Returns whether log and state have moved off
+  /// it. Until then the drive must stay, and the call may be repeated.
   virtual bool retire_drive(DriveIndex drive) = 0;
 
-  /// Who leads: all changes go through that node. 0 when nobody does. A node that is no cluster leads itself.
+  /// All changes go through the leader. `leader` is 0 if there is none. A standalone server is its own leader.
   virtual bool is_leader() const { return true; }
   virtual NodeId leader() const { return {}; }
   /// Which history of the cluster the metadata is of: another, higher one begins when the membership is forced or a
   /// backup restored. 0 since the cluster began.
   virtual std::uint64_t history() const { return 0; }
   virtual std::vector<Member> members() const { return {}; }
-  /// By the leader alone, one after another; returns when the change is in force. Errc::durability_unavailable when
-  /// this node does not lead, or not long enough.
+  /// Leader only, one change at a time. Returns once the change is in effect. Errc::durability_unavailable if this node
+  /// is not the leader, or loses leadership.
   virtual Task<> change_members(MemberChange change, NodeId node);
   /// Hands leadership to `to`, or to whichever voter follows most closely (0): before a planned stop. Nothing to do
   /// where this node does not lead.
@@ -226,13 +225,13 @@ class Node {
 
   /// Writes a snapshot of the state to a new file, synced.
   virtual Task<> backup(std::filesystem::path file) = 0;
-  /// Reads all rows and all copies of all files, repairs copies, compares what is said twice.
+  /// Reads all rows and all copies of all files, repairs damaged copies, and cross-checks redundant data.
   virtual Task<VerifyReport> verify() = 0;
 
   /// The first half of `stop`: other voters take over, and whatever waits for a leader, or is asked of this node from
   /// now on, fails at once.
   virtual void expect_stop() {}
-  /// Refuses new work and finishes what is under way: the runtime must still run.
+  /// Rejects new work and finishes work in progress. The runtime must still be running.
   virtual void stop() = 0;
 };
 

@@ -26,7 +26,7 @@ constexpr bool has_pack_length(std::uint64_t extent_bytes) {
   return extent_bytes <= kPackBytesMax && (extent_bytes + kPackLengthGap) % 4096 == 0;
 }
 
-/// Finds a version, and tells it from one that has replaced it.
+/// Identifies a version, and distinguishes it from a replacement.
 struct PackVersion {
   BucketId bucket;
   std::string key;
@@ -76,7 +76,7 @@ struct PackSlice {
 };
 
 struct PackSlicePage {
-  std::vector<PackSlice> slices;  ///< Those of one version are adjacent.
+  std::vector<PackSlice> slices;  ///< The slices of one version are adjacent.
   std::optional<ScanPoint> next;  ///< Unset at the end of the bucket.
   bool deferred = false;          ///< A later scan will find more, even if the bucket does not change.
   std::uint64_t next_freed = 0;   ///< As in FoundObject.

@@ -15,16 +15,15 @@
 
 namespace firn::metadata {
 
-/// The metadata traffic between nodes over gRPC: Raft's messages, snapshots, and the hello by which a cluster forms
-/// (docs/formats/metadata-protocol.md). Made first of all, before there is a metadata node or a cluster id: hello works
-/// from the start, messages and snapshots once the cluster is known and an endpoint is attached.
+/// Metadata traffic between nodes over gRPC: Raft messages, snapshots, and the heartbeat (`hello`) that forms a cluster
+/// (docs/formats/metadata-protocol.md). Created before there is a metadata node or a cluster id. Heartbeats work at
+/// once. Messages and snapshots need the cluster id and an attached endpoint.
 ///
-/// Threads: any; `hello` on an io thread. gRPC's own threads call the endpoint; the hello handler runs on the first io
-/// thread. Reading a snapshot that a peer fetches is done on the blocking pool.
-/// Memory: 64 MiB of messages waiting for each peer, past that new ones are dropped; 2 MiB per snapshot under way; of
-/// strangers what `Strangers` allows.
-/// Failures of a peer: Errc::drive_unreachable when it can't be reached, is silent, or has no certificate that is
-/// trusted; access_denied for another cluster key, unsupported_version, invalid_argument for another cluster or node.
+/// Threads: any; `hello` on an io thread. gRPC's threads call the endpoint. The heartbeat handler runs on the first io
+/// thread. Snapshots for peers are read on the blocking pool. Memory: 64 MiB of queued messages per peer, beyond which
+/// new ones are dropped; 2 MiB per snapshot transfer; the limits in `Strangers` for unauthenticated peers. Errors:
+/// Errc::drive_unreachable if a peer is unreachable, times out or has no trusted certificate; access_denied for a wrong
+/// cluster key; unsupported_version; invalid_argument for a wrong cluster or node.
 class PeerTransport : public RaftTransport {
  public:
   struct Peer {
@@ -32,14 +31,14 @@ class PeerTransport : public RaftTransport {
     std::string host;  ///< A name is looked up again whenever the connection is made again.
     std::uint16_t port = 0;
   };
-  /// What this node answers to a peer whose key is right; the bytes are the caller's affair. Its cluster may be
-  /// another, or none.
+  /// Responds to a heartbeat from a peer with the right key. The payload is opaque to the transport. The peer may
+  /// belong to another cluster, or to none.
   using HelloHandler = std::function<Task<std::string>(NodeId from, std::string request)>;
-  /// Who connects and has not proven by a call that it has the cluster key.
+  /// Limits on unauthenticated peers: connections on which no call has yet proven the cluster key.
   struct Strangers {
-    std::size_t count_max = 256;                ///< Beyond it those that have been there longest are cut.
+    std::size_t count_max = 256;                ///< Beyond this, the oldest connections are closed.
     std::chrono::milliseconds patience{5'000};  ///< A peer takes two round trips, and TLS two more.
-    std::uint64_t bytes_max = 256 << 10;        ///< Each may send: a hello has a few thousand.
+    std::uint64_t bytes_max = 256 << 10;        ///< Per connection. A heartbeat has a few thousand bytes.
   };
   struct Options {
     ClusterIdentity identity;  ///< `cluster` may be zero until `set_cluster`.
@@ -47,7 +46,7 @@ class PeerTransport : public RaftTransport {
     std::uint16_t port = 0;   ///< 0: any free one.
     std::vector<Peer> peers;  ///< More may be added.
     HelloHandler hello;
-    std::chrono::milliseconds silence_max{15'000};  ///< Of a peer that sends a snapshot.
+    std::chrono::milliseconds silence_max{15'000};  ///< The idle timeout for receiving a snapshot.
     Strangers strangers = {};
     /// If set, a peer's messages are dropped while this returns false. Called on gRPC's threads.
     std::function<bool(NodeId from)> accepts = {};
@@ -58,9 +57,9 @@ class PeerTransport : public RaftTransport {
   static Result<std::unique_ptr<PeerTransport>> start(Runtime& runtime, Options options);
 
   virtual std::uint16_t port() const = 0;
-  /// Once the cluster is formed or joined: from now on peers of another one are refused, but for their hello.
+  /// Call once the cluster is formed or joined. Peers of other clusters may then send only heartbeats.
   virtual void set_cluster(Uuid cluster) = 0;
-  /// Adds a peer, or goes on at its new address.
+  /// Adds a peer, or updates its address.
   virtual void add(Peer peer) = 0;
   virtual void remove(NodeId peer) = 0;
   virtual Task<std::string> hello(NodeId to, std::string request,

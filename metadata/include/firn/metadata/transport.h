@@ -32,12 +32,12 @@ class SnapshotSource {
 
 /// Takes a snapshot, file after file. The receiver checks length and checksum of each.
 ///
-/// Threads: the one that called `fetch_snapshot`. Calls block on drives. After an error nothing more is given.
+/// Threads: the caller of `fetch_snapshot`. Calls block on drive I/O. No call follows an error.
 class SnapshotSink {
  public:
   virtual ~SnapshotSink() = default;
   virtual Result<> begin_file(const SnapshotFile& file) = 0;
-  /// The next bytes of the file last begun.
+  /// Appends to the current file.
   virtual Result<> write(ByteView bytes) = 0;
 };
 
@@ -55,8 +55,7 @@ class RaftEndpoint {
   virtual Result<std::shared_ptr<SnapshotSource>> open_snapshot(std::string_view name) = 0;
 };
 
-/// How the metadata nodes of a cluster reach each other. Who they are is the transport's affair: addresses, proof of
-/// identity, encryption.
+/// The transport between a cluster's metadata nodes. It handles addresses, authentication and encryption.
 ///
 /// Threads: `send` and `fetch_snapshot` from any.
 class RaftTransport {
@@ -65,8 +64,8 @@ class RaftTransport {
   /// Messages go to `endpoint` from now on, until `detach` has returned. By then all snapshots it gave out are let go.
   virtual void attach(RaftEndpoint& endpoint) = 0;
   virtual void detach() = 0;
-  /// Best effort: in order for each peer, but any may be dropped, and all are while a peer is away. Never blocks, and
-  /// what waits for one peer is bounded (64 MiB). Messages are up to 8 MiB long.
+  /// Best effort: messages to a peer stay in order, but any may be dropped, and all are while the peer is unreachable.
+  /// Never blocks. Queues at most 64 MiB per peer. A message has at most 8 MiB.
   virtual void send(NodeId to, std::string message) = 0;
   /// Gives the files of a peer's snapshot to `sink`. Blocks until all are there or it has failed; a peer that is silent
   /// for long fails it, and so does `detach`.

@@ -32,7 +32,7 @@ class BodySource {
 
 /// Yields the bytes of an object or of a range of it, verified, in order.
 ///
-/// Threads: one coroutine, on the io thread that made it. Memory: what volume::ExtentReader reads ahead.
+/// Threads: one coroutine, on the io thread that created the reader. Memory: volume::ExtentReader's read-ahead.
 class ObjectReader {
  public:
   virtual ~ObjectReader() = default;

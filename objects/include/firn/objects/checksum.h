@@ -46,9 +46,8 @@ struct BodyUpdate {
   BlockSink* sink = nullptr;
 };
 
-/// Gives each hasher its bytes, none of them empty, until those of one have ended; what is left of the others' stays in
-/// `updates`. The MD5s are computed side by side, which costs a fraction of one after the other. Each hasher at most
-/// once.
+/// Feeds each hasher until one input is exhausted, and leaves the remaining bytes in `updates`. The MD5s are computed
+/// in parallel lanes, at a fraction of the sequential cost. No input may be empty, and no hasher may appear twice.
 void update_side_by_side(std::span<BodyUpdate> updates);
 
 }  // namespace firn::objects

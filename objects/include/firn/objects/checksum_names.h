@@ -10,7 +10,7 @@
 
 namespace firn::objects {
 
-/// What S3 calls the checksum algorithms, by their numbers; none has no name.
+/// S3's names of the checksum algorithms, indexed by number. The name of `none` is empty.
 inline constexpr auto kChecksumNames = std::to_array<std::string_view>(
     {"", "CRC32", "CRC32C", "CRC64NVME", "SHA1", "SHA256", "SHA512", "MD5", "XXHASH64", "XXHASH3", "XXHASH128"});
 

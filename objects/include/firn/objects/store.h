@@ -28,10 +28,10 @@ struct BodyPlace;
 struct ComposeRequest;
 class SettingsCache;
 
-/// What the client says the bytes must turn out to be, and which checksum to keep.
+/// The digests that the client expects, and the checksum to store.
 struct Integrity {
   ChecksumAlgorithm kept = ChecksumAlgorithm::crc64nvme;  ///< Computed, and stored beside the bytes.
-  ChecksumAlgorithm stated = ChecksumAlgorithm::none;     ///< What the client sends; mostly the one that is kept.
+  ChecksumAlgorithm stated = ChecksumAlgorithm::none;     ///< The client's algorithm, usually equal to `kept`.
   std::string md5;                                        ///< Raw; empty if not stated.
   std::string checksum;  ///< Raw, of `stated`; empty if there is none (or it trails: BodySource::trailing_checksum).
   bool may_skip_md5 = false;  ///< Under Store::Options::opaque_etags. Firn's own writers may rely on the ETag.
@@ -68,7 +68,7 @@ struct CopyRequest {
   BucketId bucket;
   std::string key;
   metadata::Conditions conditions;
-  metadata::Attributes attributes;  ///< Of the copy; what the two directives below keep comes from the source instead.
+  metadata::Attributes attributes;  ///< For the copy, unless the two directives below keep the source's.
   bool keep_attributes = true;      ///< Content-* headers and user metadata; never storage class or website redirect.
   bool keep_tags = true;
   ChecksumAlgorithm algorithm = ChecksumAlgorithm::none;  ///< none: the source's. Another: its bytes are read once.
@@ -78,14 +78,14 @@ struct CopyRequest {
 struct CopyResult {
   metadata::Committed committed;
   metadata::Checksum checksum;
-  std::size_t part_count = 0;  ///< Of a copied multipart object.
+  std::size_t part_count = 0;  ///< Set if a multipart object was copied.
   metadata::Encryption encryption = {};
 };
 
 struct PartRequest {
   BucketId bucket;
   std::string key;
-  metadata::Upload upload;  ///< As `find_upload` gave it.
+  metadata::Upload upload;  ///< The result of `find_upload`.
   std::uint32_t number = 0;
   Integrity integrity;
   std::string customer_key = {};
@@ -119,13 +119,13 @@ class Store {
   struct Options {
     Uuid gateway;  ///< This process's identity towards the metadata tier; kept across restarts.
     std::uint64_t inline_bytes_max = metadata::kInlineBytesMax;
-    /// A lease is closed after so many extents, so that orphans under it may be collected.
+    /// A lease is closed after this many extents, so that its orphans can be collected.
     std::uint64_t extents_per_lease = 1'000'000;
     /// And after this time, also when nothing is written: one quiet gateway would keep the orphans of all. Each lease
     /// costs an entry of the log.
     std::chrono::milliseconds lease_age_max = std::chrono::hours(1);
-    /// How long after an upload broke off its last appends may land on a drive: its lease is not closed before. One
-    /// append may take 30 seconds, and then be tried elsewhere.
+    /// How long the appends of an interrupted upload may still reach a drive. Its lease stays open until then. One
+    /// append may take 30 seconds, and then be retried elsewhere.
     std::chrono::milliseconds late_append_max = std::chrono::minutes(5);
     /// Memory for small bodies that are read repeatedly; 0: none is kept.
     std::uint64_t body_cache_bytes = 0;
@@ -139,20 +139,18 @@ class Store {
 
   /// Registers this gateway: earlier incarnations' leases close. Before any write.
   Task<> start();
-  /// Refuses new writes. Those under way finish.
+  /// Rejects new writes. Writes in progress finish.
   void stop();
-  /// Ends the copies under way that move bytes, and later ones, with Errc::cancelled: those who asked for them are
-  /// gone. Any thread.
+  /// Fails running and future copies that move data with Errc::cancelled, because their clients are gone. Any thread.
   void cancel_copies() { copies_cancelled_ = true; }
   bool copies_cancelled() const { return copies_cancelled_; }
   /// Closes leases that are older than `lease_age_max`, one of each metadata group at a time: to be called every minute
   /// at least.
   Task<> renew_leases();
-  /// Of this metadata group: extents under this lease and later ones may still be written, earlier ones are closed; 0
-  /// before `start`.
+  /// The group's oldest lease under which extents may still be written. Earlier leases are closed. 0 before `start`.
   LeaseId first_open_lease(metadata::GroupId group = {}) const;
-  /// Of this metadata group: extents freed under this sequence and later ones may still be being read;
-  /// metadata::kNeverFreed while nobody reads. Who has read for hours counts no more.
+  /// The group's lowest free sequence number whose extents may still have readers, or metadata::kNeverFreed if there
+  /// are no readers. A reader that has been open for hours is ignored.
   std::uint64_t reads_since(metadata::GroupId group = {}) const;
 
   /// Writes that meet a pin of an unsettled table wait for `releaser`. Null: they fail at once.
@@ -195,8 +193,8 @@ class Store {
   Task<PutResult> put(PutRequest request, BodySource& body);
   /// Writes a body of any size for a typed command of the bucket, without encrypting it.
   Task<StagedBody> stage(BucketId bucket, BodySource& body);
-  /// By reference: no byte moves. They are written anew between buckets of two metadata groups, and where the copy
-  /// would refer to too many pieces. A source that changes meanwhile is read again, a few times.
+  /// Copies by reference. The data is rewritten only between two metadata groups, or if the copy would have too many
+  /// slices. Retries a few times if the source changes meanwhile.
   Task<CopyResult> copy(CopyRequest request);
   /// Creates an object from ranges of others, by reference, and new bytes (compose.h). It has one part and no checksum.
   /// Errc::precondition_failed if the key exists; source_changed if a source's bytes are gone; entity_too_large.

@@ -17,10 +17,10 @@
 
 namespace firn::config {
 
-/// What `firnd` was told, checked: what it will do is decided by this alone.
+/// The validated configuration of `firnd`. Nothing else determines its behaviour.
 struct Config {
   std::vector<std::filesystem::path> drives;  ///< Absolute, in the order given: the first start numbers them so.
-  std::optional<erasure::Shape> erasure;  ///< As asked for; unset: the stored one, or the default at the first start.
+  std::optional<erasure::Shape> erasure;      ///< If unset, the stored shape, or the default at the first start.
   /// The coding of a new store if `erasure` is unset. Unlike that, it need not match an existing store.
   std::optional<erasure::Shape> initial_erasure;
   struct Parity {
@@ -43,7 +43,7 @@ struct Config {
   std::string region;
   std::vector<std::string> domains;
   std::string tls_certificate_path, tls_key_path;
-  std::string zone;  ///< Where this machine stands, as a node of a cluster; empty: not told.
+  std::string zone;  ///< This node's zone. Empty if not configured.
   std::string access_log_path;
   log::Level log_level = log::Level::info;
   bool metrics_public = false;
@@ -63,7 +63,7 @@ struct Config {
   IoBackend io_backend = IoBackend::automatic;
   std::chrono::seconds stop_grace{0};
   std::chrono::seconds reclaim_grace{0};
-  std::chrono::seconds scrub_period{0};  ///< 0: only when asked.
+  std::chrono::seconds scrub_period{0};  ///< 0: only on request.
   std::chrono::seconds rebuild_after{0};
   std::uint64_t repair_bytes_per_second = 0;
   std::uint64_t move_bytes_per_second = 0;
@@ -104,7 +104,7 @@ struct Config {
   /// One of the list that every node is given.
   struct Node {
     std::string host;
-    std::uint16_t port = 0;                     ///< S3's; the others lie at offsets from it.
+    std::uint16_t port = 0;                     ///< The S3 port. The others are at offsets from it.
     std::vector<std::filesystem::path> drives;  ///< Only where the list names them: else as `Config::drives`.
     friend bool operator==(const Node&, const Node&) = default;
   };
@@ -124,11 +124,11 @@ struct Config {
     /// The literal spelling of the secrets, if it differs. A new node tries it if the others reject `key`.
     std::optional<Secrets> other_secrets;
     std::uint16_t metadata_port_offset = 0, shard_port_offset = 0;
-    std::uint16_t metadata_groups = 1;  ///< As it begins, or has begun, with.
+    std::uint16_t metadata_groups = 1;  ///< The count at cluster creation.
     std::optional<PeerTls> tls;         ///< Between the nodes; unset: plain.
     bool listen_given = false;          ///< Otherwise `listen_*` follow from the own entry.
   };
-  std::optional<Cluster> cluster;  ///< Unset: one machine by itself.
+  std::optional<Cluster> cluster;  ///< Unset on a standalone server.
 
   /// A path or a secret is used exactly as written, as Firn 0.1.0 did.
   bool literal_settings = false;
@@ -141,13 +141,12 @@ struct Config {
 /// An empty file on the drives of a store that was created with normalised settings (docs/formats/drive.md).
 inline constexpr std::string_view kNormalisedMark = "firn.settings-v2";
 
-/// Shortest root user and password, and longest: MinIO's own bounds but for the upper ones, so that a move needs no
-/// new credentials.
+/// Length limits of the root user and password. The minimums match MinIO's, so a migration needs no new credentials.
 inline constexpr std::size_t kRootUserCharsMin = 3;
 inline constexpr std::size_t kRootPasswordCharsMin = 8;
 inline constexpr std::size_t kRootCharsMax = 128;
 
-/// Errc::invalid_argument, with what is wrong: too short, too long or unprintable.
+/// Errc::invalid_argument if the credential is too short, too long or unprintable.
 Result<> check_root_credential(const Config::Credential& root);
 /// Errc::invalid_argument for a well-known pair such as minioadmin. The message names the setting that allows it.
 Result<> check_not_well_known(const Config::Credential& root);
@@ -158,16 +157,15 @@ bool is_single_directory(const Config& config);
 /// Most metadata groups: each takes memory and threads on every node.
 inline constexpr std::uint16_t kMetadataGroupsMax = 16;
 
-/// What a node can be known by.
+/// The facts that identify this machine in a node list.
 struct LocalMachine {
   std::string name;  ///< The machine's own.
-  /// Whether a host name leads to this machine. An Error when it can't be known now: names may come up late.
+  /// Whether a host name resolves to this machine. Fails if it does not resolve yet: DNS names may appear late.
   std::function<Result<bool>(const std::string& host)> is_here;
-  std::string all_addresses = "0.0.0.0";  ///< To listen on all that it has: "::" where it takes IPv4 as well.
+  std::string all_addresses = "0.0.0.0";  ///< The wildcard address: "::" on a dual-stack host.
 };
-/// Finds this node in the list (by --node-id, the address it listens on, the machine's name, or where the names lead)
-/// and fills in what follows: `own`, `drives`, `listen_*`. Errc::invalid_argument when nothing or too much fits;
-/// Errc::request_timeout while names can't be resolved.
+/// Finds this node in the list by --node-id, listen address, host name or DNS, and sets `own`, `drives` and `listen_*`.
+/// Errc::invalid_argument unless exactly one node matches; Errc::request_timeout while names do not resolve.
 Result<> settle_own_node(Config& config, const LocalMachine& machine);
 
 /// The one spelling of a directory: absolute, without ".", ".." or a trailing slash. Symbolic links are kept.
@@ -180,8 +178,8 @@ std::string to_string(erasure::Shape shape);
 /// The environment, a seam: null when a variable is not set.
 using Environment = std::function<const char*(const char*)>;
 
-/// The names of FIRN_ variables that are set and that no program of ours reads: misspelt ones. Those that Kubernetes
-/// sets for a service called firn are not among them. `environment` is as `environ`.
+/// The FIRN_ variables that are set but that no Firn program reads, probably typos. Omits the variables that Kubernetes
+/// sets for a service called firn. `environment` has the format of `environ`.
 std::vector<std::string> unknown_variables(const char* const* environment);
 
 /// Text for standard output instead of a start: --help and --version.

@@ -13,7 +13,7 @@ namespace firn::config {
 /// Bytes: 1048576, 512Mi, 1.5GiB, 1G. K, M, G and T are powers of 1000; Ki, Mi, Gi and Ti are powers of 1024.
 std::optional<std::uint64_t> parse_size(std::string_view text);
 
-/// For people, and not exact: "3.4 MiB".
+/// Rounded for display: "3.4 MiB".
 std::string format_bytes(std::uint64_t bytes);
 
 /// Whole seconds: 600, 30s, 1h30m, 1.5h, 90d, "2 weeks".

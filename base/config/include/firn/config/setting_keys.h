@@ -130,7 +130,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);
 
-/// What a setting's text must look like.
+/// The syntax of a setting's value.
 enum class Kind : std::uint8_t {
   text,
   path,    ///< Quotes are removed; ~ and ${NAME} are expanded.

@@ -15,12 +15,12 @@ namespace firn::config {
 struct Setting {
   Key key;
   Kind kind;
-  std::string_view flag;         ///< After "--"; empty for what must not be seen in a process list.
+  std::string_view flag;         ///< Without "--". Empty if the value must not appear in a process list.
   std::string_view variable;     ///< FIRN_…
   std::string_view minio;        ///< The MINIO_ variable that means the same; empty if there is none.
   std::string_view yaml;         ///< Key in the file of --config.
-  std::string_view placeholder;  ///< What help shows for the value.
-  std::string_view fallback;     ///< Used when nobody gives one; empty: unset.
+  std::string_view placeholder;  ///< Stands for the value in the help text.
+  std::string_view fallback;     ///< The default. Empty if there is none.
   std::string_view help;
 };
 
@@ -284,7 +284,7 @@ inline constexpr const Setting& setting(Key key) { return kSettings[static_cast<
 static_assert(std::ranges::all_of(kSettings, [](const Setting& row) { return &setting(row.key) == &row; }),
               "kSettings must list the keys in the order of Key");
 
-/// docs/operations/configuration.md, whole.
+/// The full text of docs/operations/configuration.md.
 std::string settings_markdown();
 
 }  // namespace firn::config

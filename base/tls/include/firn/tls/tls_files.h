@@ -55,7 +55,7 @@ class TlsReloader {
   using Time = std::chrono::steady_clock::time_point;
   /// Puts the material to use. A failure counts as a rejection.
   using Install = std::function<Result<>(const TlsMaterial&)>;
-  /// What `load` does with a certificate that has expired or is not valid yet. `poll` always rejects it.
+  /// How `load` treats a certificate that has expired or is not valid yet. `poll` always rejects it.
   enum class OutOfDate : bool { reject, warn };
 
   /// `purpose` ("S3") appears in log lines.
