@@ -69,6 +69,7 @@ firn_library(base
     include/firn/base/percent_encoding.h
     include/firn/base/printable_ascii.h
     include/firn/base/random_bytes.h
+    include/firn/base/rate_limiter.h
     include/firn/base/rate_meter.h
     include/firn/base/refusal.h
     include/firn/base/refusal_log.h

@@ -1,6 +1,7 @@
 #include "firn/base/request_load.h"
 
 #include <algorithm>
+#include "firn/base/rate_limiter.h"
 
 namespace firn {
 namespace {
@@ -41,9 +42,8 @@ RequestLoad& request_load() {
 RequestLoad::Clock::duration background_pause(std::uint64_t bytes, std::uint64_t bytes_per_second,
                                               RequestLoad::Clock::duration took, RequestLoad* load) {
   using Duration = RequestLoad::Clock::duration;
-  const std::chrono::duration<double> at_rate(static_cast<double>(bytes) / static_cast<double>(bytes_per_second));
   const bool yields = load != nullptr && load->is_cluster_busy(RequestLoad::Clock::now());
-  return std::max(std::chrono::duration_cast<Duration>(at_rate) - took,
+  return std::max(RateLimiter::cost(bytes, bytes_per_second) - took,
                   yields ? std::min<Duration>(2 * took, kYieldMax) : Duration::zero());
 }
 

@@ -67,15 +67,11 @@ Task<> Session::pause(SteadyClock::duration duration) const {
 
 Task<> Session::throttle(std::size_t bytes) {
   if (options.bytes_per_second == 0) co_return running();
-  const std::chrono::duration<double> cost(static_cast<double>(bytes) / static_cast<double>(options.bytes_per_second));
   SteadyClock::duration wait{};
   {
     const std::scoped_lock lock(mutex_);
     const SteadyClock::time_point now = SteadyClock::now();
-    // The time of the read itself counts towards its cost.
-    paid_at_ = std::max<SteadyClock::time_point>(paid_at_, now - kAbortPoll) +
-               std::chrono::duration_cast<SteadyClock::duration>(cost);
-    wait = paid_at_ - now;
+    wait = limiter_.charge(bytes, options.bytes_per_second, now) - now;
   }
   co_return co_await pause(wait);
 }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/rate_limiter.h"
 #include "firn/import/importer.h"
 #include "firn/outbound/s3_client.h"
 #include "report.h"
@@ -48,9 +49,9 @@ class Session {
   const outbound::Origin origin_;
   std::atomic<bool> aborted_ = false;
   mutable std::mutex mutex_;
-  Error reason_;                                   // GUARDED_BY(mutex_)
-  std::vector<Client> clients_;                    // GUARDED_BY(mutex_)
-  std::chrono::steady_clock::time_point paid_at_;  // GUARDED_BY(mutex_): when the bytes so far are within the limit.
+  Error reason_;                                         // GUARDED_BY(mutex_)
+  std::vector<Client> clients_;                          // GUARDED_BY(mutex_)
+  RateLimiter limiter_{std::chrono::milliseconds(100)};  // GUARDED_BY(mutex_)
 };
 
 /// The Firn bucket that a run writes.

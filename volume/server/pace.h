@@ -4,6 +4,7 @@
 #include <boost/asio/awaitable.hpp>
 #include <chrono>
 #include <cstdint>
+#include "firn/base/rate_limiter.h"
 
 namespace firn::volume {
 
@@ -21,7 +22,7 @@ class Pace {
  private:
   const std::uint64_t bytes_per_second_;
   const std::atomic<bool>& stopping_;
-  std::chrono::steady_clock::time_point due_{};  ///< When what was spent so far is paid for.
+  RateLimiter limiter_;
 };
 
 }  // namespace firn::volume

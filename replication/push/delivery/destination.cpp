@@ -136,9 +136,8 @@ std::size_t Destination::piece_bytes_max() const {
 Task<> Destination::pace(std::size_t bytes) {
   if (target_.bytes_per_second == 0) co_return Unit{};
   const SteadyClock::time_point now = SteadyClock::now();
-  // A timer that fires late must not lower the rate.
-  const SteadyClock::time_point start = std::max(paced_until_, now - std::chrono::milliseconds(50));
-  paced_until_ = start + std::chrono::nanoseconds(bytes * 1'000'000'000 / target_.bytes_per_second);
+  const SteadyClock::time_point start = limiter_.paid_until();
+  limiter_.charge(bytes, target_.bytes_per_second, now);
   if (start > now) co_await async_sleep_until(start);
   if (closed_) co_return Errc::cancelled;
   co_return Unit{};

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/base/rate_limiter.h"
 #include "firn/outbound/s3_client.h"
 #include "firn/push/target.h"
 
@@ -61,7 +62,7 @@ class Destination {
 
   const Target target_;
   outbound::S3Client s3_;
-  std::chrono::steady_clock::time_point paced_until_;
+  RateLimiter limiter_{std::chrono::milliseconds(50)};
   bool closed_ = false;
 };
 

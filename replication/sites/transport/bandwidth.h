@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <mutex>
 
+#include "firn/base/rate_limiter.h"
 #include "firn/metadata/groups.h"
 
 namespace firn::replication {
@@ -31,7 +32,7 @@ class Bandwidth {
     const auto led = std::ranges::count_if(leads_until_, [now](Time until) { return until > now; });
     const std::uint64_t share = site_bytes_per_second / groups * std::clamp<std::uint64_t>(led, 1, groups);
     const std::uint64_t rate = site_bytes_per_second == 0 ? 0 : std::max<std::uint64_t>(share, 1);
-    if (bytes_per_second_.exchange(rate) != rate) paid_until_ = now;
+    if (bytes_per_second_.exchange(rate) != rate) limiter_.restart(now);
   }
 
   /// The most to read at once, so that concurrent transfers take turns.
@@ -46,8 +47,7 @@ class Bandwidth {
     if (rate == 0) return {};
     const Time now = std::chrono::steady_clock::now();
     const std::lock_guard lock(mutex_);
-    paid_until_ = std::max(paid_until_, now - kBurst) + std::chrono::nanoseconds(bytes * 1'000'000'000 / rate);
-    return paid_until_;
+    return limiter_.charge(bytes, rate, now);
   }
 
  private:
@@ -58,7 +58,7 @@ class Bandwidth {
   std::atomic<std::uint64_t> bytes_per_second_ = 0;
   std::mutex mutex_;
   std::array<Time, metadata::kGroupsMax> leads_until_{};  // Guarded by mutex_.
-  Time paid_until_;                                       // Guarded by mutex_.
+  RateLimiter limiter_{kBurst};                           // Guarded by mutex_.
 };
 
 }  // namespace firn::replication

@@ -19,6 +19,7 @@ firn_test(base_test
     percent_decoding_test.cpp
     refusal_log_test.cpp
     result_test.cpp
+    rate_limiter_test.cpp
     request_load_test.cpp
     retry_test.cpp
     runtime_test.cpp
