@@ -9,6 +9,7 @@
 #include "firn/base/clock.h"
 #include "firn/base/numbers.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/base/time_formats.h"
 #include "firn/outbound/address_rule.h"
@@ -22,8 +23,7 @@ namespace asio = boost::asio;
 using End = Attempt::End;
 
 constexpr int kAttemptsMax = 3;
-/// Doubles with each retry, and up to as much again is added at random.
-constexpr std::chrono::milliseconds kFirstPause{100};
+constexpr Backoff kSendBackoff{std::chrono::milliseconds(200), std::chrono::milliseconds(400)};
 
 /// A wait notices `close` after this time at most.
 constexpr std::chrono::milliseconds kClosePoll{100};
@@ -196,10 +196,8 @@ Task<Response> Client::send(const Request& request) {
   Connections::Slot slot(state.connections);
   CO_TRY(co_await state.admit(request, slot, Connections::Time::max()));
   Attempt last = co_await state.attempt(request);
-  auto pause = kFirstPause;
-  for (int attempts = 1; attempts < kAttemptsMax && request.idempotent && is_transient(last, request);
-       ++attempts, pause *= 2) {
-    (void)co_await try_sleep(pause + pause * random_uuid().bytes[0] / 256);
+  for (Retry retry(kAttemptsMax, kSendBackoff); request.idempotent && is_transient(last, request) && retry.again();) {
+    (void)co_await retry.pause();
     last = co_await state.attempt(request);
   }
   if (last.end == End::complete) co_return std::move(last.response);

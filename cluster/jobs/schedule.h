@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "firn/base/retry.h"
 #include "firn/jobs/job.h"
 
 namespace firn::jobs {
@@ -16,23 +17,21 @@ class Schedule {
   explicit Schedule(const Job& job)
       : shortest_(std::min(job.interval_min.value_or(job.interval), job.interval)),
         longest_(job.interval),
-        retry_max_(job.retry_max),
+        backoff_{kFirstRetry, job.retry_max},
         pause_(shortest_) {}
 
   Pause after(Outcome::Kind outcome) {
-    retry_ = {};
+    failures_ = 0;
     pause_ = outcome == Outcome::Kind::idle ? std::min(2 * pause_, longest_) : shortest_;
     return outcome == Outcome::Kind::more ? Pause{} : pause_;
   }
-  Pause after_failure() {
-    retry_ = std::min(std::max(2 * retry_, kFirstRetry), retry_max_);
-    return retry_;
-  }
+  Pause after_failure() { return backoff_.after(++failures_); }
 
  private:
-  Pause shortest_, longest_, retry_max_;
+  Pause shortest_, longest_;
+  Backoff backoff_;
   Pause pause_;
-  Pause retry_{};
+  std::uint64_t failures_ = 0;
 };
 
 }  // namespace firn::jobs

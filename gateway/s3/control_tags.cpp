@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "firn/base/retry.h"
 #include "firn/gateway/authorized_bucket.h"
 #include "firn/objects/store.h"
 #include "s3/bucket_settings.h"
@@ -58,13 +59,13 @@ Task<CurrentTags> current_tags(objects::Store& store, BucketId bucket) {
 /// Removes the tags with the `removed` keys and adds `added`, without losing a concurrent update.
 Task<> update_tags(objects::Store& store, BucketId bucket, const std::vector<std::string>& removed,
                    const metadata::NameValues& added) {
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kTagAttemptsMax);;) {
     CO_TRY_LET(CurrentTags current, co_await current_tags(store, bucket));
     std::erase_if(current.tags, [&](const auto& tag) { return std::ranges::count(removed, tag.first) > 0; });
     current.tags.insert(current.tags.end(), added.begin(), added.end());
     CO_TRY_LET(std::string value, encode_bucket_tags(current.tags));
     auto written = co_await write_setting(store, bucket, kTagsSetting, std::move(value), current.revision);
-    if (written.code() != Errc::revision_mismatch || attempt == kTagAttemptsMax) co_return written;
+    if (!retry.again_on(written, Errc::revision_mismatch)) co_return written;
   }
 }
 

@@ -1,4 +1,5 @@
 #include "firn/base/digest.h"
+#include "firn/base/retry.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/objects/encryption.h"
@@ -149,16 +150,17 @@ Task<Reply> get_object(Request& request) {
   CO_TRY_LET(const AskedVersion version, check_read_request(request));
   CO_TRY_LET(const std::string customer_key, customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kReadAttemptsMax);;) {
     // A retry must see the write that took the bytes away.
-    const metadata::ReadToken token = attempt == 1 ? request.access->buckets().read_token() : metadata::ReadToken();
+    const metadata::ReadToken token =
+        retry.failures() == 0 ? request.access->buckets().read_token() : metadata::ReadToken();
     CO_TRY_LET(const auto found, co_await request.store->find_version(bucket, request.key, version, true, token));
     CO_TRY(admit(request, found.object, customer_key));
     Answer answer = answer_for(request, found.object, version);
     if (!answer.range) co_return std::move(answer.reply);
     CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));
     const auto prepared = co_await reader->prepare();
-    if (prepared.code() == Errc::not_found && attempt < kReadAttemptsMax) continue;
+    if (retry.again_on(prepared, Errc::not_found)) continue;
     CO_TRY(prepared);
     if (may_expire(request, bucket, found.object))
       co_await add_expiration(request, bucket, expiring(found.object), answer.reply);

@@ -1,7 +1,7 @@
 # The catalog's operations, and in rest/ the Iceberg REST API over them.
 firn_library(iceberg_catalog
   SOURCES
-    backoff.h
+    contention.h
     caller.cpp
     catalog.cpp
     documents.cpp

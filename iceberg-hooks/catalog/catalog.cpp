@@ -7,8 +7,9 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <set>
 
-#include "backoff.h"
+#include "contention.h"
 #include "documents.h"
+#include "firn/base/retry.h"
 #include "firn/iceberg/handover.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/pins.h"
@@ -88,7 +89,7 @@ struct Catalog::State {
   template <class Request>
   Task<std::vector<Loaded>> plan_and_publish(const Caller& caller, std::span<const Request> requests, Planner& planning,
                                              bool& maybe_applied) {
-    for (Backoff backoff;;) {
+    for (Retry retry(kSwapAttemptsMax, kConflictBackoff);;) {
       std::vector<Plan> plans;
       for (const Request& request : requests) {
         CO_TRY_LET(Plan plan, co_await planning.plan(request));
@@ -98,7 +99,7 @@ struct Catalog::State {
       auto published = co_await publisher.publish(plans);
       maybe_applied |= publisher.maybe_applied();
       if (published.code() != Errc::revision_mismatch) co_return published;
-      CO_TRY(co_await backoff.wait());
+      CO_TRY(co_await pause_after_lost_swap(retry));
     }
   }
 
@@ -111,10 +112,10 @@ struct Catalog::State {
 
   /// The handler's own commit needs the table's turn, so it runs between two attempts.
   Task<std::vector<Loaded>> commit(const Caller& caller, std::span<const TableCommit> all) {
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kAttemptsAtLimitMax);;) {
       auto committed = co_await change(caller, all);
       const bool is_at_limit = !committed && exceeds_metadata_limit(committed.error());
-      if (!is_at_limit || caller.is_own_job() || !limit_handler || attempt == kAttemptsAtLimitMax) co_return committed;
+      if (!is_at_limit || caller.is_own_job() || !limit_handler || !retry.again()) co_return committed;
       bool has_changed = false;
       for (const TableCommit& each : all) {
         if (each.kind != TableKind::table || each.creates()) continue;
@@ -266,7 +267,7 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
 Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name, bool purge) {
   CO_TRY_LET(const auto turn, co_await state_->commits.take(queue_key(caller, name)));
   Planner planning = state_->planner(caller);
-  for (Backoff backoff;;) {
+  for (Retry retry(kSwapAttemptsMax, kConflictBackoff);;) {
     CO_TRY_LET(const metadata::Table row, co_await find(caller, kind, name));
     metadata::DropTable command{caller.warehouse.id, kind, name, false, remembered(caller), row.id, row.version};
     if (purge) {
@@ -287,7 +288,7 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
     const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
     if (revision) co_return Unit{};
     if (revision.code() != Errc::revision_mismatch) co_return naming(revision.error(), name);
-    CO_TRY(co_await backoff.wait());
+    CO_TRY(co_await pause_after_lost_swap(retry));
   }
 }
 

@@ -1,6 +1,6 @@
 #include "firn/iceberg/namespaces.h"
 
-#include "backoff.h"
+#include "contention.h"
 #include "firn/iceberg/json_shape.h"
 #include "outcomes.h"
 
@@ -68,7 +68,7 @@ Task<std::string> update_namespace(metadata::Client& client, const Caller& calle
     if (!changes.updates.contains(name)) continue;
     co_return client_error(Errc::unprocessable, fmt::format("The property {} is both updated and removed", name));
   }
-  for (Backoff backoff;;) {
+  for (Retry retry(kSwapAttemptsMax, kConflictBackoff);;) {
     CO_TRY_LET(const metadata::Namespace row, co_await read_row(client, caller, levels));
     Properties properties = properties_of(row);
     std::string existed;
@@ -82,7 +82,7 @@ Task<std::string> update_namespace(metadata::Client& client, const Caller& calle
     const auto revision = applied(co_await client.execute(std::move(command)));
     if (revision) co_return existed;
     if (revision.code() != Errc::revision_mismatch) co_return naming_namespace(revision.error(), levels);
-    CO_TRY(co_await backoff.wait());
+    CO_TRY(co_await pause_after_lost_swap(retry));
   }
 }
 

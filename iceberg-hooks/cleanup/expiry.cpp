@@ -7,7 +7,6 @@
 
 #include "expiry_records.h"
 #include "firn/base/retry.h"
-#include "firn/base/sleep.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/expired_history.h"
@@ -24,6 +23,7 @@ namespace cleanup {
 namespace {
 
 constexpr int kCommitAttemptsMax = 30;
+constexpr Backoff kExpiryBackoff{std::chrono::milliseconds(4), std::chrono::milliseconds(128)};
 constexpr int kAmbiguousCommitsMax = 3;
 /// Snapshots of a streaming table pass their age limit every second, and each run reads all manifests.
 constexpr UnixMs kRunIntervalMinMs = 3600 * 1000;
@@ -254,7 +254,7 @@ class Expiry {
 
   /// Plans again for each attempt, and removes only snapshots that are `recorded`. Repeating a removal is harmless.
   Task<> commit(const SnapshotIds& recorded) {
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kCommitAttemptsMax, kExpiryBackoff);;) {
       CO_TRY(co_await job_.control.checkpoint());
       CO_TRY_LET(const TableVersion version, co_await job_.table.load());
       const TableMetadata& table = *version.metadata;
@@ -279,8 +279,8 @@ class Expiry {
       ambiguous_commits_ += ambiguous;
       const bool repeats =
           ambiguous ? ambiguous_commits_ < kAmbiguousCommitsMax : committed.code() == Errc::commit_conflict;
-      if (!repeats || attempt == kCommitAttemptsMax) co_return committed.error();
-      CO_TRY(co_await try_sleep(random_backoff(8 * attempt)));
+      if (!repeats || !retry.again()) co_return committed.error();
+      CO_TRY(co_await retry.pause());
     }
   }
 

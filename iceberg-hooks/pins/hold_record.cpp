@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entries.h"
 #include "firn/metadata/entry_value.h"
@@ -114,7 +115,7 @@ Task<HoldRecord> read_hold_record(metadata::Client& client, BucketId scope, std:
 Task<> edit_hold_record(metadata::Client& client, BucketId scope, std::string table,
                         std::function<Result<>(HoldRecord&)> edit) {
   const metadata::GetEntry query{scope, std::string(HoldRecord::kKind), std::move(table)};
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kHoldEditsMax);;) {
     CO_TRY_LET(const auto entry, co_await client.read(query));
     CO_TRY_LET(const HoldRecord stored, entry ? metadata::decode_value<HoldRecord>(entry->value) : HoldRecord());
     HoldRecord edited = stored;
@@ -125,7 +126,7 @@ Task<> edit_hold_record(metadata::Client& client, BucketId scope, std::string ta
                                metadata::encode_value(edited), entry ? entry->revision : metadata::kAbsent});
     const auto changed = co_await client.execute(std::move(command));
     if (changed) co_return Unit{};
-    if (changed.code() != Errc::revision_mismatch || attempt == kHoldEditsMax) co_return changed.error();
+    if (!retry.again_on(changed, Errc::revision_mismatch)) co_return changed.error();
   }
 }
 

@@ -1,6 +1,7 @@
 #include "pending_tables.h"
 
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/metadata/sites.h"
 #include "release.h"
 
@@ -15,8 +16,7 @@ using metadata::TableState;
 constexpr std::chrono::seconds kQuietPeriod = 30s;
 /// For a table that is never quiet.
 constexpr std::chrono::seconds kDelayMax = 15min;
-constexpr std::chrono::seconds kBackoffMin = 2s;
-constexpr std::chrono::seconds kBackoffMax = 15min;
+constexpr Backoff kPendingBackoff{2s, 15min};
 
 Task<bool> is_purge_paused(PinContext& context, const metadata::Table& table) {
   if (!table.purge) co_return false;
@@ -46,8 +46,7 @@ bool PendingSchedule::is_due(const metadata::Table& table, TimePoint now) {
 
 void PendingSchedule::record_failure(const metadata::Table& table, TimePoint now) {
   Entry& entry = entries_[table.id];
-  entry.backoff = std::clamp(2 * entry.backoff, kBackoffMin, kBackoffMax);
-  entry.retry = now + entry.backoff;
+  entry.retry = now + kPendingBackoff.after(++entry.failures);
 }
 
 void PendingSchedule::end_pass() {

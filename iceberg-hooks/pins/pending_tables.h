@@ -27,7 +27,7 @@ class PendingSchedule {
     TimePoint first_seen, changed, retry;
     metadata::Revision unsettled = metadata::kAbsent, version = metadata::kAbsent;
     metadata::TableState state = metadata::TableState::live;
-    std::chrono::seconds backoff{0};
+    std::uint64_t failures = 0;
     bool seen = true;
   };
   std::map<metadata::TableId, Entry> entries_;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/read_object.h"
@@ -133,7 +134,7 @@ Result<> PinContext::check_running() const {
 Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,
                              std::optional<ByteRange> range) {
   if (!is_valid_key(key)) co_return Errc::no_such_key;
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kOpenAttemptsMax);;) {
     CO_TRY_LET(metadata::FoundObject found, co_await store.find_with_bodies(bucket, key));
     OpenObject object{std::make_unique<metadata::FoundObject>(std::move(found))};
     const std::uint64_t size = object.found->object.size_bytes;
@@ -142,7 +143,7 @@ Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string
     CO_TRY_LET(object.reader, store.read(*object.found, {offset, length}));
     const Result<> prepared = co_await object.reader->prepare();
     if (prepared) co_return object;
-    if (prepared.code() != Errc::not_found || attempt == kOpenAttemptsMax) co_return prepared.error();
+    if (!retry.again_on(prepared, Errc::not_found)) co_return prepared.error();
   }
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/catalog.h"
 #include "firn/iceberg/compaction.h"
@@ -119,7 +120,7 @@ std::string describe_advice(const Advice& advice) {
 
 Task<> edit_usage(SchedulerContext& context, const TableKey& key, std::function<void(TableUsage&)> edit) {
   const std::string table = key.text();
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kStoreAttemptsMax);;) {
     CO_TRY_LET(const auto stored, co_await read_entry(context.metadata, key.scope(), TableUsage::kKind, table));
     TableUsage usage{.decayed_ms = context.now()};
     if (stored) usage = metadata::decode_value<TableUsage>(stored->value).value_or(usage);
@@ -130,7 +131,7 @@ Task<> edit_usage(SchedulerContext& context, const TableKey& key, std::function<
     command.changes.back().expected = stored ? stored->revision : metadata::kAbsent;
     const auto changed = co_await context.metadata.execute(std::move(command));
     if (changed) co_return Unit{};
-    if (changed.code() != Errc::revision_mismatch || attempt == kStoreAttemptsMax) co_return changed.error();
+    if (!retry.again_on(changed, Errc::revision_mismatch)) co_return changed.error();
   }
 }
 

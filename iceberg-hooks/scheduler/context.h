@@ -7,6 +7,7 @@
 #include <string>
 
 #include "firn/base/clock.h"
+#include "firn/base/retry.h"
 #include "firn/iceberg/scheduler.h"
 #include "firn/jobs/brake.h"
 #include "firn/metadata/client.h"
@@ -54,8 +55,7 @@ struct SchedulerContext {
   Duration writer_pause() const { return std::min<Duration>(12 * options.delay, std::chrono::minutes(15)); }
   /// The pause before the next automatic attempt. By default one minute at first, and at most six hours.
   Duration backoff(std::uint32_t failures) const {
-    const Duration first = std::max(3 * options.delay, Duration(1'000));
-    return std::min<Duration>(first * (1 << (std::clamp(failures, 1U, 20U) - 1)), std::chrono::hours(6));
+    return Backoff{std::max(3 * options.delay, Duration(1'000)), std::chrono::hours(6)}.after(failures);
   }
 };
 

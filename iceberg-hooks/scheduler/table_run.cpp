@@ -9,7 +9,7 @@
 #include "backlog.h"
 #include "due_times.h"
 #include "firn/base/log.h"
-#include "firn/base/sleep.h"
+#include "firn/base/retry.h"
 #include "firn/base/trace.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/future_times.h"
@@ -26,6 +26,7 @@ constexpr std::uint32_t kTakeoversMax = 5;
 /// With these, a table's history fits into one entry.
 constexpr std::size_t kReasonBytesMax = 1000, kCountsMax = 20;
 constexpr int kReleaseAttemptsMax = 5;
+constexpr Backoff kReleaseBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(750)};
 /// A proxy can return 404 for a while, and a forgotten policy may have protected history. With the default back-off
 /// these checks take about a day.
 constexpr std::uint32_t kMissingChecksMax = 13;
@@ -402,11 +403,11 @@ Task<> TableRun::release(Changes changes) {
   changes.push_back(remove_entry(Heartbeat::kKind, assignment_.claim.slot));
   // The command removes its own fence, so a repeat cannot be applied twice.
   const metadata::ChangeEntries command{.scope = fence.scope, .changes = std::move(changes), .fence = fence};
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kReleaseAttemptsMax, kReleaseBackoff);;) {
     const auto released = co_await context_.metadata.execute(command);
     if (released || released.code() == Errc::stale_attempt) co_return Unit{};
-    if (context_.stopping || attempt == kReleaseAttemptsMax) co_return released.error();
-    co_await async_sleep(std::chrono::milliseconds(500));
+    if (context_.stopping || !retry.again()) co_return released.error();
+    CO_TRY(co_await retry.pause());
   }
 }
 

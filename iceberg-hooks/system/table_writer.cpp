@@ -8,7 +8,6 @@
 
 #include "firn/base/random_bytes.h"
 #include "firn/base/retry.h"
-#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/iceberg/catalog.h"
@@ -29,6 +28,7 @@ namespace {
 
 /// Every node commits to the audit table, and each lost attempt means that another has succeeded.
 constexpr int kCommitAttemptsMax = 30;
+constexpr Backoff kAppendBackoff{std::chrono::milliseconds(16), std::chrono::milliseconds(256)};
 
 /// A commit every few seconds must not leave its history for long. The trash has its default, which keeps the files
 /// that the scheduled metadata backups name. An administrator may change these.
@@ -263,10 +263,10 @@ Task<> TableWriter::commit(const std::string& new_mark) {
     CO_TRY(co_await gateway::check_room(context_.store, job.bucket, 1));
     CO_TRY_LET(const ManifestFile manifest,
                co_await write_manifest(job, *version_.metadata, random_snapshot_id(), entries, definition_.encryption));
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kCommitAttemptsMax, kAppendBackoff);;) {
       done = co_await try_commit(new_mark, manifest);
-      if (done.code() != Errc::commit_conflict || attempt == kCommitAttemptsMax) break;
-      co_await async_sleep(random_backoff(20 * attempt));
+      if (!retry.again_on(done, Errc::commit_conflict)) break;
+      CO_TRY(co_await retry.pause());
       CO_TRY_LET(version_, co_await session_->load());
       // An earlier call may have sent a commit with this mark, and had no response.
       if (mark() != expected) done = mark() == new_mark ? Result<>() : Errc::revision_mismatch;
@@ -300,11 +300,11 @@ Task<> TableWriter::discard() {
 }
 
 Task<> TableWriter::expire(std::chrono::milliseconds retention) {
-  for (int attempt = 1; !context_.brake.stops(); ++attempt) {
+  for (Retry retry(kCommitAttemptsMax); !context_.brake.stops();) {
     const UnixMs cutoff = context_.clock.now_unix_ms() - retention.count();
     const Result<> removed =
         co_await remove_old_files(session_->job(), *version_.metadata, cutoff, definition_.encryption);
-    if (removed.code() != Errc::commit_conflict || attempt == kCommitAttemptsMax) co_return removed;
+    if (!retry.again_on(removed, Errc::commit_conflict)) co_return removed;
     CO_TRY_LET(version_, co_await session_->load());
   }
   co_return Unit{};

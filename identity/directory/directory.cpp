@@ -12,7 +12,6 @@
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
-#include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
@@ -27,7 +26,6 @@ namespace asio = boost::asio;
 
 /// Only writers on different nodes collide, and one of them always wins.
 constexpr int kWriteAttemptsMax = 100;
-constexpr int kBackoffMsMax = 50;
 
 Error managed_elsewhere(const std::string& site) {
   return client_error(Errc::read_only_replica,
@@ -196,13 +194,13 @@ Task<> Directory::State::write(Edit edit, Writer writer) {
   if (client.needs_barrier()) CO_TRY(co_await client.barrier());
   Turn::Held turn;
   while (!turn) turn = co_await writing.take_or_wait();
-  for (int attempt = 0; attempt < kWriteAttemptsMax; ++attempt) {
+  for (Retry retry(kWriteAttemptsMax, kConflictBackoff);;) {
     // This node has applied the command that it lost against, so a retry needs no further barrier.
     const Result<> written = co_await try_write(edit, writer);
     if (written.code() != Errc::revision_mismatch) co_return written;
-    co_await async_sleep(random_backoff(std::min(attempt * 4 + 1, kBackoffMsMax)));
+    if (!retry.again()) co_return error(Errc::slow_down, "too many concurrent changes of identities");
+    CO_TRY(co_await retry.pause());
   }
-  co_return error(Errc::slow_down, "too many concurrent changes of identities");
 }
 
 Task<StoredSnapshotPtr> Directory::State::with_token_key(RecordType type) {

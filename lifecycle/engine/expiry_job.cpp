@@ -100,7 +100,7 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
 }
 
 /// One batch of each due queue, so that buckets take turns.
-Task<jobs::Outcome> expire(Services& services, Backoff& backoff, jobs::Run& run) {
+Task<jobs::Outcome> expire(Services& services, FailedQueues& backoff, jobs::Run& run) {
   const Clock& clock = run.context().clock;
   CO_TRY_LET(const auto queues, co_await list_due_queues(services, run, false));
   if (services.options.brake.stops()) co_return jobs::Outcome{.reason = kBrakedReason};
@@ -124,7 +124,7 @@ Task<jobs::Outcome> expire(Services& services, Backoff& backoff, jobs::Run& run)
 
 jobs::Job expiry_job(Services& services) {
   jobs::Job job = lifecycle_job(kExpiryJob, services.pace);
-  job.step = [&services, backoff = Backoff(services)](jobs::Run& run) mutable {
+  job.step = [&services, backoff = FailedQueues(services)](jobs::Run& run) mutable {
     return expire(services, backoff, run);
   };
   return job;

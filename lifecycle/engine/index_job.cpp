@@ -193,7 +193,7 @@ Task<bool> is_unavailable(Services& services, const Consumer& consumer) {
 }
 
 /// One round over the buckets that have work.
-Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run& run) {
+Task<jobs::Outcome> index_group(Services& services, FailedQueues& backoff, jobs::Run& run) {
   const Clock& clock = run.context().clock;
   metadata::ListConsumers query{.scope = metadata::group_scope(run.group()),
                                 .name_prefix = std::string(metadata::kLifecycleConsumer),
@@ -235,7 +235,7 @@ Task<jobs::Outcome> index_group(Services& services, Backoff& backoff, jobs::Run&
 
 jobs::Job index_job(Services& services) {
   jobs::Job job = lifecycle_job("lifecycle-index", services.pace);
-  job.step = [&services, backoff = Backoff(services)](jobs::Run& run) mutable {
+  job.step = [&services, backoff = FailedQueues(services)](jobs::Run& run) mutable {
     return index_group(services, backoff, run);
   };
   return job;

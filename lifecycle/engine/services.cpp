@@ -6,6 +6,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
+#include "firn/base/retry.h"
 
 namespace firn::lifecycle {
 namespace {
@@ -80,12 +81,12 @@ Task<std::vector<metadata::BucketQueue>> list_due_queues(Services& services, con
   co_return std::move(queues.due);
 }
 
-bool Backoff::is_waiting(metadata::BucketQueue queue, const Clock& clock) {
+bool FailedQueues::is_waiting(metadata::BucketQueue queue, const Clock& clock) {
   const auto found = waits_.find(queue);
   return found != waits_.end() && clock.steady_now() < found->second.until;
 }
 
-boost::asio::awaitable<void> Backoff::failed(metadata::BucketQueue queue, Error failure, const Clock& clock) {
+boost::asio::awaitable<void> FailedQueues::failed(metadata::BucketQueue queue, Error failure, const Clock& clock) {
   const Pace& pace = services_->pace;
   if (is_concurrent_change(failure.code)) {
     waits_[queue] = Wait{.until = clock.steady_now() + milliseconds(pace.poll_ms / 2)};
@@ -94,15 +95,15 @@ boost::asio::awaitable<void> Backoff::failed(metadata::BucketQueue queue, Error 
   counts().failures.add();
   const auto bucket = co_await find_bucket_by_id(services_->metadata, queue.bucket);
   Wait& wait = waits_[queue];
-  wait.duration_ms = std::clamp<UnixMs>(2 * wait.duration_ms, 1000, pace.retry_ms);
-  wait.until = clock.steady_now() + milliseconds(wait.duration_ms);
+  const Backoff backoff{milliseconds(1000), milliseconds(pace.retry_ms)};
+  wait.until = clock.steady_now() + backoff.after(++wait.failures);
   std::string reason = fmt::format("bucket {}: {}", bucket ? bucket->name : std::to_string(queue.bucket.value),
                                    failure.detail.empty() ? firn::to_string(failure.code) : failure.detail);
   if (reason != wait.reason) log::warn("lifecycle: {}; retrying", reason);
   wait.reason = std::move(reason);
 }
 
-jobs::Outcome Backoff::outcome(bool worked, const Clock& clock) {
+jobs::Outcome FailedQueues::outcome(bool worked, const Clock& clock) {
   // A queue that has not been tried again for so long is gone or idle.
   const auto stale = clock.steady_now() - milliseconds(services_->pace.retry_ms);
   std::erase_if(waits_, [stale](const auto& each) { return each.second.until < stale; });

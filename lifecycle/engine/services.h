@@ -60,9 +60,9 @@ inline std::uint64_t count_versions(const metadata::BucketUsage& usage) {
 Task<std::vector<metadata::BucketQueue>> list_due_queues(Services& services, const jobs::Run& run, bool transitions);
 
 /// Delays the work on a queue after a failure, so that it neither spins nor holds up the others.
-class Backoff {
+class FailedQueues {
  public:
-  explicit Backoff(Services& services) : services_(&services) {}
+  explicit FailedQueues(Services& services) : services_(&services) {}
 
   bool is_waiting(metadata::BucketQueue queue, const Clock& clock);
   void succeeded(metadata::BucketQueue queue) { waits_.erase(queue); }
@@ -74,7 +74,7 @@ class Backoff {
  private:
   struct Wait {
     std::chrono::steady_clock::time_point until;
-    UnixMs duration_ms = 0;
+    std::uint64_t failures = 0;
     std::string reason;
   };
   Services* services_;

@@ -178,7 +178,7 @@ class Transitions {
   }
 
   Services* services_;
-  Backoff backoff_;
+  FailedQueues backoff_;
   std::set<BucketQueue> running_;
   std::map<BucketQueue, std::string> awaited_tiers_;  ///< Queues whose next batch needs a tier that is busy.
   BucketQueue last_served_;

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "store/rocks_store.h"
 
 namespace firn::metadata {
@@ -78,7 +79,7 @@ bool RocksReader::heals(const rocksdb::Status& status) const {
 
 Result<bool> RocksReader::get(Family family, std::string_view key, std::string& value) const {
   rocksdb::PinnableSlice found;
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kAttempts);;) {
     const rocksdb::Status status = store_.db().Get(options_, store_.handle(family), slice(key), &found);
     if (waitless_ && waitless_->failed()) return too_long();
     if (status.ok()) {
@@ -86,7 +87,7 @@ Result<bool> RocksReader::get(Family family, std::string_view key, std::string& 
       return true;
     }
     if (status.IsNotFound()) return false;
-    if (!status.IsCorruption() || attempt == kAttempts || !heals(status)) return failure(status);
+    if (!status.IsCorruption() || !retry.again() || !heals(status)) return failure(status);
     found.Reset();
   }
 }

@@ -6,6 +6,7 @@
 
 #include "firn/base/byte_copy.h"
 #include "firn/base/digest.h"
+#include "firn/base/retry.h"
 #include "firn/objects/checksum_names.h"
 #include "firn/objects/opaque_etag.h"
 #include "firn/objects/open_ended_source.h"
@@ -227,9 +228,9 @@ Task<std::unique_ptr<volume::ExtentWriter>> begin_extent(const BodyPlace& place,
 Task<volume::WrittenExtent> finish_extent(const BodyPlace& place, std::unique_ptr<volume::ExtentWriter> writer,
                                           StoredBody& stored) {
   constexpr int kAttemptsMax = 3;
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kAttemptsMax);;) {
     Result<volume::WrittenExtent> written = co_await writer->finish();
-    if (written || attempt == kAttemptsMax) co_return written;
+    if (written || !retry.again()) co_return written;
     const Buffer body = writer->take_body();
     if (body.empty()) co_return written;
     CO_TRY_LET(writer, co_await begin_extent(place, body.size(), stored));

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "firn/base/gather.h"
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/metadata/versions.h"
 
@@ -168,7 +169,7 @@ class BucketPass {
   Task<> list_own_keys() {
     const metadata::ListVersions query{.bucket = destination_.bucket, .key_marker = *own_marker_};
     auto listed = co_await session_.store.metadata().read(query);
-    for (int attempt = 1; !listed && attempt < kListAttemptsMax; ++attempt) {
+    for (Retry retry(kListAttemptsMax); !listed && retry.again();) {
       CO_TRY(co_await session_.pause(kListPause));
       listed = co_await session_.store.metadata().read(query);
     }

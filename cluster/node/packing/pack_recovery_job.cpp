@@ -71,9 +71,9 @@ Task<std::string> search_again(const NodeServices& node, jobs::Run& run) {
   co_return std::string();
 }
 
-class Retry {
+class RecoveryRetry {
  public:
-  explicit Retry(const NodeServices& node) : node_(node) {}
+  explicit RecoveryRetry(const NodeServices& node) : node_(node) {}
 
   Task<jobs::Outcome> operator()(jobs::Run& run) {
     jobs::Outcome outcome{jobs::Outcome::Kind::idle, "no packs are kept"};
@@ -116,7 +116,7 @@ jobs::Job pack_recovery_job(const NodeServices& node) {
   return {.name = "pack-recovery",
           .scope = jobs::Scope::cluster_leader,
           .interval = kInterval,
-          .step = Retry(node),
+          .step = RecoveryRetry(node),
           .fenced = false};
 }
 

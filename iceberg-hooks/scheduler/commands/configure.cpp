@@ -1,6 +1,7 @@
 // Policies and the guard.
 #include <algorithm>
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/caller.h"
 #include "firn/iceberg/compaction.h"
@@ -64,7 +65,7 @@ Task<> check_usable(SchedulerContext& context, const QualifiedName& target, cons
 
 Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string key, const Settings& changes,
                            std::string table_uuid) {
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kAttemptsMax);;) {
     CO_TRY_LET(const auto stored, co_await read_entry(client, scope, kPolicyKind, key));
     CO_TRY_LET(const std::string value, changed_policy(stored ? stored->value : std::string(), changes, table_uuid));
     metadata::ChangeEntries command{.scope = scope};
@@ -72,7 +73,7 @@ Task<> change_policy_entry(metadata::Client& client, BucketId scope, std::string
     command.changes.back().expected = stored ? stored->revision : metadata::kAbsent;
     const auto changed = co_await metadata::change_entries(client, std::move(command));
     if (changed) co_return Unit{};
-    if (changed.code() != Errc::revision_mismatch || attempt == kAttemptsMax) co_return changed.error();
+    if (!retry.again_on(changed, Errc::revision_mismatch)) co_return changed.error();
   }
 }
 

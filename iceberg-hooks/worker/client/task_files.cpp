@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/store.h"
 #include "process.h"
@@ -34,10 +35,10 @@ Task<std::string> TaskFiles::read(const protocol::ReadRequest& request) {
     co_return co_await scratch->second->read(request.offset, request.length);
   }
   if (!allowed_.contains(request.path)) co_return protocol_violation("read of a file that the task does not name");
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kAttemptsMax);;) {
     CO_TRY_LET(const metadata::FoundObject* const found, co_await open(request.path));
     auto bytes = co_await read_range(job_, *found, request.offset, request.length);
-    if (bytes.code() != Errc::not_found || attempt == kAttemptsMax) co_return bytes;
+    if (!retry.again_on(bytes, Errc::not_found)) co_return bytes;
     open_.erase(request.path);  // An extent is gone: the record is stale.
   }
 }

@@ -93,14 +93,14 @@ Task<> ObjectUpload::put(UploadChecksum checksum, bool falsify) {
     CO_TRY_LET(request.md5, co_await compute_md5());
     if (falsify) request.md5.front() ^= 1;
   }
-  for (Retries retries;;) {
+  for (Retry retry = transfer_retry();;) {
     Body body(*this);
     if (checksum == UploadChecksum::crc32c) {
       request.trailing_crc32c = [&body, falsify] { return falsify ? ~body.crc() : body.crc(); };
     }
     const auto sent = co_await session_.writes().put(request, body);
     if (sent || payload_failure_) co_return sent;
-    CO_TRY(co_await retries.after(sent.error()));
+    CO_TRY(co_await after_failed_transfer(retry, sent.error()));
   }
 }
 

@@ -1,23 +1,13 @@
 #include "range_stream.h"
 
-#include <chrono>
 #include <utility>
 
-#include "firn/base/sleep.h"
-
 namespace firn::tiers {
-namespace {
 
-constexpr int kAttemptsMax = 3;
-constexpr std::chrono::milliseconds kRetryPause{200};
-
-}  // namespace
-
-Task<> Retries::after(Error failure) {
-  if (failure.code != Errc::io_error || ++failures_ >= kAttemptsMax) co_return failure;
-  if (failures_ == 1) co_return Unit{};
-  co_await async_sleep(kRetryPause);
-  co_return Unit{};
+Task<> after_failed_transfer(Retry& retry, Error failure) {
+  if (failure.code != Errc::io_error || !retry.again()) co_return failure;
+  if (retry.failures() == 1) co_return Unit{};
+  co_return co_await retry.pause();
 }
 
 RangeStream::RangeStream(outbound::S3Client& client, std::string key, outbound::S3Range range)
@@ -27,7 +17,7 @@ Task<> RangeStream::open() {
   while (!body_) {
     auto download = co_await client_.get(key_, rest_);
     if (!download) {
-      CO_TRY(co_await retries_.after(download.error()));
+      CO_TRY(co_await after_failed_transfer(retry_, download.error()));
       continue;
     }
     if (rest_.offset && download->range.length != rest_.length) co_return error(Errc::corrupt, "it is truncated");
@@ -46,10 +36,10 @@ Task<> RangeStream::fill(MutableBytes into) {
     if (count && *count == 0) count = error(Errc::io_error, "the response ends before its range");
     if (!count) {
       body_.reset();
-      CO_TRY(co_await retries_.after(count.error()));
+      CO_TRY(co_await after_failed_transfer(retry_, count.error()));
       continue;
     }
-    retries_.reset();
+    retry_ = transfer_retry();
     into = into.subspan(*count);
     rest_ = {*rest_.offset + *count, rest_.length - *count};
   }

@@ -4,21 +4,17 @@
 #include <memory>
 #include <string>
 
+#include "firn/base/retry.h"
 #include "firn/outbound/s3_client.h"
 
 namespace firn::tiers {
 
 /// Counts the consecutive failures of a transfer.
-class Retries {
- public:
-  /// Returns `failure` if another attempt is pointless. Otherwise it pauses, except before the first retry. A timeout
-  /// is not retried, so that a hanging store costs one timeout.
-  Task<> after(Error failure);
-  void reset() { failures_ = 0; }
+inline Retry transfer_retry() { return Retry(3, {std::chrono::milliseconds(150), std::chrono::milliseconds(300)}); }
 
- private:
-  int failures_ = 0;
-};
+/// Returns `failure` if another attempt is pointless. Otherwise it pauses, except before the first retry. A timeout is
+/// not retried, so that a hanging store costs one timeout.
+Task<> after_failed_transfer(Retry& retry, Error failure);
 
 /// Reads one range of a remote object. After a broken transfer it continues at the first missing byte.
 ///
@@ -45,7 +41,7 @@ class RangeStream {
   outbound::S3Range rest_;
   std::uint64_t object_bytes_ = 0;
   std::unique_ptr<outbound::Download> body_;
-  Retries retries_;
+  Retry retry_ = transfer_retry();
 };
 
 }  // namespace firn::tiers

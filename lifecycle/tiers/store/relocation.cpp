@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/retry.h"
 #include "firn/metadata/groups.h"
 #include "firn/metadata/tiers.h"
 #include "reader.h"
@@ -33,15 +34,14 @@ class GroupInventory {
       : session_(session), metadata_(metadata), group_(group), scope_(metadata::group_scope(group)) {}
 
   Task<ObjectCount> count() {
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kCountAttemptsMax);;) {
       CO_TRY_LET(const metadata::TierState before, co_await read_state());
       ObjectCount count{.needs_recovery = before.needs_recovery()};
       if (before.objects == 0 && !count.needs_recovery) co_return count;
       CO_TRY(co_await list_store(count));
       CO_TRY_LET(const metadata::TierState after, co_await read_state());
       count.known = std::max(before.objects, after.objects);
-      if (count.found >= count.known || before.objects == after.objects || attempt == kCountAttemptsMax)
-        co_return count;
+      if (count.found >= count.known || before.objects == after.objects || !retry.again()) co_return count;
     }
   }
 

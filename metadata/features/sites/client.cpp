@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "apply/leap.h"
+#include "firn/base/retry.h"
 #include "firn/metadata/binding_list.h"
 #include "firn/metadata/former_replicas.h"
 #include "firn/metadata/recovered_buckets.h"
@@ -182,10 +183,10 @@ Task<BoundBucket> create_replica(Client& client, std::string name, Uuid self, Sy
 Task<BoundBucket> create_shadow(Client& client, BucketId replica, SyncStart start, std::optional<std::uint64_t> fork) {
   const ReserveBucketId reserve{group_of(replica)};
   CreateShadow command{.bucket = replica, .start = std::move(start), .fork = fork};
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kBindingAttemptsMax);;) {
     CO_TRY_LET(command.shadow, co_await client.execute(reserve));
     Result<BoundBucket> shadow = co_await client.execute(command);
-    if (shadow.code() != Errc::conditional_request_conflict || attempt == kBindingAttemptsMax) co_return shadow;
+    if (!retry.again_on(shadow, Errc::conditional_request_conflict)) co_return shadow;
   }
 }
 

@@ -9,6 +9,7 @@
 
 #include "batch.h"
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/metadata/checked_change.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/push/stream.h"
@@ -27,7 +28,7 @@ constexpr std::uint32_t kPageRows = 500;
 constexpr std::size_t kErrorBytesMax = 400;
 constexpr std::chrono::seconds kCheckInterval{10};
 /// The pause between retries of failed versions doubles from the first value to the second.
-constexpr std::chrono::milliseconds kRoundRetryMin{500}, kRoundRetryMax{30'000};
+constexpr Backoff kRoundBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(30'000)};
 
 std::string describe(const Error& failure) {
   return (failure.detail.empty() ? std::string(to_string(failure.code)) : failure.detail).substr(0, kErrorBytesMax);
@@ -186,8 +187,7 @@ class Round {
     }
     if (!outcome) co_return outcome.error();
     memory_.retries = failures_.empty() ? 0 : memory_.retries + 1;
-    memory_.retry_due =
-        SteadyClock::now() + std::min(kRoundRetryMin * (1 << std::min(memory_.retries, 16U)), kRoundRetryMax);
+    memory_.retry_due = SteadyClock::now() + kRoundBackoff.after(memory_.retries + 1);
     co_return Unit{};
   }
 

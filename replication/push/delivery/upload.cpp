@@ -12,7 +12,7 @@
 #include "firn/base/byte_copy.h"
 #include "firn/base/digest.h"
 #include "firn/base/gate.h"
-#include "firn/base/sleep.h"
+#include "firn/base/retry.h"
 #include "firn/base/wait_on.h"
 #include "firn/metadata/changes.h"
 
@@ -32,6 +32,7 @@ constexpr std::uint64_t kPartBytes = 32 << 20;
 constexpr std::uint64_t kPartBytesMin = 5 << 20, kPartBytesMax = 5ULL << 30, kPartsMax = 10'000;
 /// The pause between attempts grows by a second each time.
 constexpr int kPartAttemptsMax = 3;
+constexpr Backoff kPartBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(4'000)};
 
 /// Reads a range in windows. No local reader stays open while the target is slow, because readers share a memory
 /// budget with the clients' requests.
@@ -216,15 +217,14 @@ class MultipartUpload {
     CO_TRY_LET(const std::string md5, co_await md5_of(link_, found_, parts_[index]));
     Call put = call("PUT", "uploadId", id_);
     put.query.emplace_back("partNumber", std::to_string(index + 1));
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kPartAttemptsMax, kPartBackoff);;) {
       const Result<Response> sent = co_await put_range(link_, found_, parts_[index], put, md5);
       if (sent) {
         etags_[index] = sent->header("etag");
         co_return Unit{};
       }
-      const bool transient = sent.code() == Errc::io_error || sent.code() == Errc::request_timeout;
-      if (!transient || attempt == kPartAttemptsMax) co_return sent.error();
-      co_await async_sleep(std::chrono::seconds(attempt - 1));
+      if (!retry.again_on(sent, Errc::io_error, Errc::request_timeout)) co_return sent.error();
+      CO_TRY(co_await retry.pause());
     }
   }
 

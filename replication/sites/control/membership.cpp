@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/retry.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sealed.h"
 #include "firn/replication/site_set.h"
@@ -104,7 +105,7 @@ Task<Membership> create_membership(metadata::Client& client, Membership membersh
 }
 
 Task<Membership> change_site_set(metadata::Client& client, std::function<Result<>(SiteSet&)> change) {
-  for (int attempt = 1;; ++attempt) {
+  for (Retry retry(kMembershipAttemptsMax);;) {
     CO_TRY_LET(Membership membership, co_await require_membership(client));
     const std::string before = metadata::wire::encode(membership.set);
     const bool took_all = takes_all_buckets(membership);
@@ -114,7 +115,7 @@ Task<Membership> change_site_set(metadata::Client& client, std::function<Result<
       CO_TRY_LET(membership.local_before_ms, co_await after_newest_bucket(client));
     }
     auto stored = co_await store(client, std::move(membership));
-    if (stored.code() != Errc::revision_mismatch || attempt == kMembershipAttemptsMax) co_return stored;
+    if (!retry.again_on(stored, Errc::revision_mismatch)) co_return stored;
   }
 }
 

@@ -10,6 +10,7 @@
 #include "failover/selection.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/metadata/former_replicas.h"
 #include "firn/replication/failover.h"
@@ -248,15 +249,14 @@ class Promoter {
   Task<> begin_term(metadata::Binding binding) {
     if (binding.role == Role::writer || binding.sync) co_return Unit{};
     CO_TRY(co_await store_fence(binding));
-    for (int attempt = 1;; ++attempt) {
+    for (Retry retry(kPromotionAttemptsMax);;) {
       const metadata::BeginTerm command{.bucket = binding.bucket,
                                         .kind = Term::Kind::promotion,
                                         .writer = membership_.own().ref(),
                                         .expected_term = binding.terms.back().number};
       const auto begun = co_await services_.metadata.execute(command);
       if (begun || begun.code() == Errc::no_such_bucket) co_return Unit{};
-      const bool may_have_changed = begun.code() == Errc::site_conflict || begun.code() == Errc::ambiguous;
-      if (!may_have_changed || attempt == kPromotionAttemptsMax) co_return begun.error();
+      if (!retry.again_on(begun, Errc::site_conflict, Errc::ambiguous)) co_return begun.error();
       // By name, because a resync may have replaced the bucket.
       CO_TRY_LET(const BoundBuckets current, co_await select_buckets(services_.metadata, binding.name));
       binding = current.front().binding;

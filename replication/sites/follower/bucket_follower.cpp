@@ -10,6 +10,7 @@
 #include "control/site_view.h"
 #include "firn/base/clock.h"
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
 #include "follower/body_fetcher.h"
@@ -25,8 +26,7 @@ using metadata::Problem;
 using metadata::Relation;
 using std::chrono::milliseconds;
 
-constexpr milliseconds kBackoffMin{50};
-constexpr milliseconds kBackoffMax{5'000};
+constexpr Backoff kFollowerBackoff{milliseconds(50), milliseconds(5'000)};
 /// An ordinary failure becomes a problem after this long without progress.
 constexpr milliseconds kFailureGrace{10'000};
 /// Updates come every second while the source is reachable and this node leads the bucket's group.
@@ -173,7 +173,7 @@ asio::awaitable<void> BucketFollower::run() {
       if (begun.value_or(false)) continue;
     }
     if (gate_->closed()) co_return;
-    backoff_.expires_after(std::min(kBackoffMin * (1 << std::min(failures_, 10U)), kBackoffMax));
+    backoff_.expires_after(kFollowerBackoff.after(failures_ + 1));
     co_await backoff_.async_wait(asio::as_tuple(asio::use_awaitable));
   }
 }

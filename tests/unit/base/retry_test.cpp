@@ -57,6 +57,25 @@ TEST(Retry, AConflictIsALostRaceOrAnUnknownOutcome) {
   EXPECT_EQ(run_retries(retry_on_conflict<Errc::consumer_lost>(5, extended.attempt())).value_or(0), 4U);
 }
 
+TEST(Retry, BackoffDoublesUpToItsMaximumWithoutOverflow) {
+  const Backoff backoff{std::chrono::milliseconds(250), std::chrono::milliseconds(1'500)};
+  std::vector<long> pauses_ms;
+  for (const std::uint64_t failures : {0UL, 1UL, 2UL, 3UL, 4UL, 64UL, UINT64_MAX}) {
+    pauses_ms.push_back(backoff.after(failures).count());
+  }
+  EXPECT_EQ(pauses_ms, (std::vector<long>{250, 250, 500, 1'000, 1'500, 1'500, 1'500}));
+  EXPECT_EQ(Backoff().after(UINT64_MAX).count(), 0);
+}
+
+TEST(Retry, PausesForHalfToAllOfTheBackoff) {
+  Retry retry(5, {std::chrono::milliseconds(3), std::chrono::milliseconds(100)});
+  ASSERT_TRUE(retry.again());
+  ASSERT_TRUE(retry.again());
+  std::set<long> pauses_ms;
+  for (int i = 0; i < 1000; ++i) pauses_ms.insert(retry.random_pause().count());
+  EXPECT_EQ(pauses_ms, (std::set<long>{3, 4, 5, 6}));
+}
+
 TEST(Retry, RandomBackoffTakesEveryValueBelowItsLimit) {
   std::set<long> pauses_ms;
   for (int i = 0; i < 1000; ++i) pauses_ms.insert(random_backoff(4).count());

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "command.h"
+#include "firn/base/retry.h"
 #include "firn/base/try.h"
 #include "json_fields.h"
 #include "progress.h"
@@ -45,10 +46,10 @@ std::string counts_of(const object& replica) {
 }
 
 Result<object> request_step(const AdminClient& server, const std::string& cursor, bool deep) {
-  for (int attempt = 1; true; ++attempt) {
+  for (Retry retry(kAttemptsMax, {kRetryPause, kAttemptsMax * kRetryPause});;) {
     auto step = server.call("POST", "site/verify", {{"deep", deep ? "true" : "false"}}, cursor);
-    if (step || attempt == kAttemptsMax) return step;
-    std::this_thread::sleep_for(attempt * kRetryPause);
+    if (step || !retry.again()) return step;
+    std::this_thread::sleep_for(retry.random_pause());
   }
 }
 
