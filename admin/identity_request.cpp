@@ -16,7 +16,7 @@ namespace {
 void note_body_targets(const IdentityRequest& request) {
   for (const char* name : {"user", "group", "role", "url", "enabled", "attach", "detach", "join", "add_members",
                            "remove_members", "level", "target", "prefix"}) {
-    const json::value* const value = iceberg::find_member(request.body, name);
+    const json::value* const value = find_member(request.body, name);
     if (value == nullptr || *value == json::array()) continue;
     request.route.http.access->note_target(name, value->is_string() ? request.text(name) : json::serialize(*value));
   }

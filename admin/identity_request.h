@@ -30,7 +30,7 @@ struct IdentityRequest {
     return route.http.access->check_policies(action, {.part = part});
   }
   // These read members that `expect` has checked. An absent one is empty.
-  bool has(std::string_view member) const { return iceberg::find_member(body, member) != nullptr; }
+  bool has(std::string_view member) const { return find_member(body, member) != nullptr; }
   bool flag(std::string_view member) const { return iceberg::flag(body, member); }
   std::string text(std::string_view member) const;
   std::vector<std::string> texts(std::string_view member) const;

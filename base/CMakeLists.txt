@@ -58,6 +58,7 @@ firn_library(base
     include/firn/base/heap_trimmer.h
     include/firn/base/held_memory.h
     include/firn/base/ids.h
+    include/firn/base/json_reader.h
     include/firn/base/log.h
     include/firn/base/log_format.h
     include/firn/base/log_history.h

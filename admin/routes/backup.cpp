@@ -1,7 +1,7 @@
-#include <boost/json/parse.hpp>
 #include <filesystem>
 
 #include "firn/backup/service.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 #include "firn/metadata/backup_times.h"
 #include "firn/metadata/node.h"
@@ -22,12 +22,8 @@ Task<boost::json::object> write_backup_file(metadata::Node& metadata, std::strin
 }
 
 Result<backup::Location> export_location(const std::string& body) {
-  boost::system::error_code failure;
-  const boost::json::value parsed = boost::json::parse(body, failure);
-  const auto text = [&parsed](std::string_view name) {
-    const boost::json::value* const field = parsed.is_object() ? parsed.get_object().if_contains(name) : nullptr;
-    return field != nullptr && field->is_string() ? std::string(field->get_string()) : std::string();
-  };
+  const boost::json::value parsed = parse_json(body);
+  const auto text = [&parsed](std::string_view name) { return std::string(text_in(parsed, name)); };
   if (!backup::is_s3_url(text("location"))) {
     return client_error(Errc::invalid_argument, "the body must be a JSON object whose location is s3://BUCKET/PREFIX");
   }

@@ -52,12 +52,12 @@ std::string url_of(const json::object& body, std::string_view name) {
 
 replication::SiteChanges changes_of(const json::object& body) {
   replication::SiteChanges changes;
-  if (iceberg::find_member(body, "url") != nullptr) changes.url = url_of(body, "url");
-  if (iceberg::find_member(body, "ca_pem") != nullptr) changes.ca_pem = text_of(body, "ca_pem");
+  if (find_member(body, "url") != nullptr) changes.url = url_of(body, "url");
+  if (find_member(body, "ca_pem") != nullptr) changes.ca_pem = text_of(body, "ca_pem");
   if (const auto rate = iceberg::optional_number(body, "bytes_per_second")) {
     changes.bytes_per_second = static_cast<std::uint64_t>(*rate);
   }
-  if (iceberg::find_member(body, "buckets") != nullptr) {
+  if (find_member(body, "buckets") != nullptr) {
     std::vector<std::string>& buckets = changes.buckets.emplace();
     for (const json::value& name : iceberg::items(body, "buckets")) buckets.emplace_back(name.get_string());
     std::ranges::sort(buckets);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firn/base/json_reader.h"
 #include "firn/base/request_load.h"
 #include "firn/cluster/health/rebuild_forecast.h"
 #include "firn/cluster/rebalance/growth.h"
@@ -15,22 +16,17 @@
 namespace firn::server {
 namespace {
 
-std::uint64_t number_of(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  return value != nullptr && value->is_uint64() ? value->as_uint64() : 0;
-}
-
 /// What the shards that have yet to go from it take, if all that it has take the same.
 std::uint64_t bytes_to_go(const metadata::MapRecord& map, const GrowthProgress& progress,
                           const boost::json::array& drives) {
   std::uint64_t bytes = 0;
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
-    const DriveIndex index = drive_index(number_of(drive, "drive"));
+    const DriveIndex index = drive_index(number_in(drive, "drive"));
     const auto to_go = progress.to_go.find(index);
     const auto places = places_on(map, index);
     if (to_go == progress.to_go.end() || places == 0) continue;
-    bytes += number_of(drive, "live_bytes") * std::min(to_go->second, places) / places;
+    bytes += number_in(drive, "live_bytes") * std::min(to_go->second, places) / places;
   }
   return bytes;
 }
@@ -40,7 +36,7 @@ std::map<DriveIndex, std::uint64_t> live_bytes_of(const boost::json::array& driv
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
     if (drive.at("state") != "in" || !drive.contains("live_bytes")) continue;
-    bytes[drive_index(number_of(drive, "drive"))] = number_of(drive, "live_bytes");
+    bytes[drive_index(number_in(drive, "drive"))] = number_in(drive, "live_bytes");
   }
   return bytes;
 }
@@ -52,7 +48,7 @@ Room room_now(const metadata::MapRecord& map, const boost::json::array& drives) 
   Room now;
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
-    if (!drive.at("leaving").as_bool()) now.capacity_bytes += number_of(drive, "capacity_bytes");
+    if (!drive.at("leaving").as_bool()) now.capacity_bytes += number_in(drive, "capacity_bytes");
   }
   const double usable = static_cast<double>(known.usable_bytes) / static_cast<double>(known.capacity_bytes);
   now.usable_bytes = static_cast<std::uint64_t>(static_cast<double>(now.capacity_bytes) * usable);
@@ -67,7 +63,7 @@ boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<H
   const auto progress = growth_progress(map, node.services().drives.closed());
   for (auto& each : drives) {
     auto& drive = each.as_object();
-    const DriveIndex index = drive_index(number_of(drive, "drive"));
+    const DriveIndex index = drive_index(number_in(drive, "drive"));
     const auto* record = find_drive(map, index);
     drive["leaving"] = record != nullptr && record->leaving;
     drive["places"] = places_on(map, index);

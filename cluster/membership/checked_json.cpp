@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "firn/base/json_reader.h"
 #include "firn/hash/checksum.h"
 
 namespace firn::server {
@@ -23,9 +23,8 @@ std::string encode_versioned(boost::json::object object) {
 }
 
 Result<boost::json::object> decode_versioned(std::string_view text) {
-  boost::system::error_code failure;
-  boost::json::value value = boost::json::parse(text, failure);
-  if (failure || !value.is_object()) return error(Errc::corrupt, "not a JSON object");
+  boost::json::value value = parse_json(text);
+  if (!value.is_object()) return error(Errc::corrupt, "not a JSON object");
   if (JsonFields(value.as_object()).number("version", UINT64_MAX) != kJsonVersion) {
     return error(Errc::unsupported_version, "unknown format version");
   }

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <utility>
 
+#include "firn/base/json_reader.h"
 #include "firn/config/config.h"
 #include "firn/hash/checksum.h"
 #include "membership/json_fields.h"
@@ -242,9 +243,8 @@ std::string encode(const Hello& hello) {
 }
 
 Result<Hello> decode_hello(std::string_view text) {
-  boost::system::error_code failure;
-  const auto value = json::parse(text, failure);
-  if (failure || !value.is_object()) return malformed("not an object");
+  const auto value = parse_json(text);
+  if (!value.is_object()) return malformed("not an object");
   JsonFields fields(value.as_object());
   Hello hello;
   hello.release = static_cast<std::uint32_t>(fields.number("release", UINT32_MAX));

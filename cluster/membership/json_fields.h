@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "firn/base/ids.h"
+#include "firn/base/json_reader.h"
 
 namespace firn::server {
 
@@ -18,36 +19,19 @@ class JsonFields {
   explicit JsonFields(const boost::json::object& object) : object_(object) {}
 
   std::uint64_t number(std::string_view name, std::uint64_t most) {
-    const auto* value = object_.if_contains(name);
-    boost::system::error_code failure;
-    const auto parsed = value == nullptr ? 0 : value->to_number<std::uint64_t>(failure);
-    if (value != nullptr && !failure && parsed <= most) return parsed;
-    fail(name);
-    return 0;
+    const auto value = find_integer<std::uint64_t>(object_, name);
+    return required(name, value <= most ? value : std::nullopt);
   }
-  bool flag(std::string_view name) {
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_bool()) return value->as_bool();
-    fail(name);
-    return false;
-  }
-  std::string text(std::string_view name) {
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_string()) return std::string(value->as_string());
-    fail(name);
-    return {};
-  }
+  bool flag(std::string_view name) { return required(name, find_boolean(object_, name)); }
+  std::string text(std::string_view name) { return std::string(required(name, find_string(object_, name))); }
   Uuid uuid(std::string_view name) {
     Uuid uuid;
     if (const auto spelled = text(name); !spelled.empty() && !parse(spelled, uuid)) fail(name);
     return uuid;
   }
   const boost::json::array& array(std::string_view name) {
-    static const boost::json::array kEmpty;
-    const auto* value = object_.if_contains(name);
-    if (value != nullptr && value->is_array()) return value->as_array();
-    fail(name);
-    return kEmpty;
+    if (find_array(object_, name) == nullptr) fail(name);
+    return rows_in(object_, name);
   }
   bool has(std::string_view name) const { return object_.contains(name); }
   void fail(std::string_view name) {
@@ -56,6 +40,12 @@ class JsonFields {
   const std::optional<std::string>& failure() const { return failure_; }
 
  private:
+  template <class T>
+  T required(std::string_view name, std::optional<T> value) {
+    if (!value.has_value()) fail(name);
+    return value.value_or(T());
+  }
+
   const boost::json::object& object_;
   std::optional<std::string> failure_;
 };

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <string_view>
 #include <utility>
 
 #include "files.h"
+#include "firn/base/json_reader.h"
 #include "firn/iam_api/web_sign_in.h"
 #include "oidc_sign_in.h"
 #include "reach.h"
@@ -47,17 +47,15 @@ Task<json::object> read_object(ConsoleRequest& request) {
     co_return invalid("The content type must be application/json.");
   }
   CO_TRY_LET(const std::string text, co_await request.read_body(kBodyBytesMax));
-  boost::system::error_code failure;
-  json::value body = json::parse(text, failure);
+  json::value body = parse_json(text);
   if (!body.is_object()) co_return invalid("The body must be a JSON object.");
   co_return std::move(body.get_object());
 }
 
 Result<std::string> text_member(const json::object& body, const std::string& name, bool is_optional = false) {
-  const json::value* const value = body.if_contains(name);
-  if (is_optional && (value == nullptr || value->is_null())) return std::string();
-  if (value == nullptr || !value->is_string()) return invalid("The member " + name + " must be a string.");
-  return std::string(value->get_string());
+  if (is_optional && find_member(body, name) == nullptr) return std::string();
+  if (const auto text = find_string(body, name)) return std::string(*text);
+  return invalid("The member " + name + " must be a string.");
 }
 
 /// The subject of an OIDC token is often a random id, and an LDAP user's name is its DN.

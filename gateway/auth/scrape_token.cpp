@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/json/object.hpp>
-#include <boost/json/parse.hpp>
 #include <optional>
 #include <string>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "auth/bearer_token.h"
 #include "firn/base/assert.h"
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 
 namespace firn::gateway {
 namespace {
@@ -42,14 +42,8 @@ json::object decode_object(std::string_view part) {
   if (!from_base64(text, raw)) return {};
   json::parse_options limits;
   limits.max_depth = kJsonDepthMax;
-  boost::system::error_code failure;
-  json::value value = json::parse(raw, failure, {}, limits);
+  json::value value = parse_json(raw, limits);
   return value.is_object() ? std::move(value.get_object()) : json::object();
-}
-
-std::string_view claim_text(const json::object& object, std::string_view name) {
-  const json::value* const value = object.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : std::string_view();
 }
 
 std::optional<double> seconds_of(const json::object& claims, std::string_view name) {
@@ -70,7 +64,7 @@ std::string token_signature(std::string_view secret_key, std::string_view signed
 
 Result<> check_claims(const json::object& claims, UnixMs now) {
   const auto denied = [](const char* why) { return client_error(Errc::access_denied, why); };
-  if (claim_text(claims, "iss") != "prometheus") return denied("The token's issuer is not 'prometheus'.");
+  if (text_in(claims, "iss") != "prometheus") return denied("The token's issuer is not 'prometheus'.");
   const double now_seconds = static_cast<double>(now) / 1000;
   const auto expiry = seconds_of(claims, "exp");
   if (!expiry) return denied("The token has no expiry.");
@@ -90,9 +84,9 @@ Result<CallerCredential> verify_scrape_token(const CredentialSource& credentials
   const std::size_t last_dot = token.rfind('.');
   const json::object header = decode_object(token.substr(0, first_dot));
   const json::object claims = decode_object(token.substr(first_dot + 1, last_dot - first_dot - 1));
-  const std::string_view access_key = claim_text(claims, "sub");
+  const std::string_view access_key = text_in(claims, "sub");
   // An empty key would match the root credential of a server that has not read its own yet.
-  if (claim_text(header, "alg") != "HS512" || header.contains("crit") || access_key.empty()) return Errc::access_denied;
+  if (text_in(header, "alg") != "HS512" || header.contains("crit") || access_key.empty()) return Errc::access_denied;
 
   auto found = credentials.find(access_key, {});
   if (!found && !is_rejected_credential(found.error().code)) return std::move(found).error();

@@ -3,12 +3,12 @@
 #include <zlib.h>
 
 #include <boost/endian/conversion.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
 #include <iterator>
 #include <optional>
 #include <utility>
+#include "firn/base/json_reader.h"
 
 namespace firn::iceberg {
 namespace {
@@ -117,14 +117,13 @@ Result<std::vector<PuffinBlob>> read_puffin_footer(std::string_view file) {
   if (u32_at<order::little>(file, trailer + 4) != 0) {
     return client_error(Errc::not_implemented, "the Puffin footer is compressed or has unknown flags");
   }
-  boost::system::error_code failure;
-  const json::value root = json::parse(file.substr(trailer - payload_bytes, payload_bytes), failure);
-  const json::value* entries = root.is_object() ? root.get_object().if_contains("blobs") : nullptr;
-  if (entries == nullptr || !entries->is_array()) return corrupt("the Puffin footer has no list of blobs");
+  const json::value root = parse_json(file.substr(trailer - payload_bytes, payload_bytes));
+  const json::array* entries = find_array(root, "blobs");
+  if (entries == nullptr) return corrupt("the Puffin footer has no list of blobs");
 
   std::vector<PuffinBlob> blobs;
   const auto end = static_cast<std::int64_t>(footer);
-  for (const json::value& entry : entries->get_array()) {
+  for (const json::value& entry : *entries) {
     auto blob = entry.is_object() ? parse_blob(entry.get_object()) : std::nullopt;
     if (!blob) return corrupt("the Puffin footer has a malformed blob entry");
     if (blob->offset < std::ssize(kFileMagic) || blob->length < 0 || blob->length > end - blob->offset) {

@@ -61,11 +61,6 @@ Result<> check_shape(const json::object& object, std::string_view what, std::ini
   return {};
 }
 
-const json::value* find_member(const json::object& object, std::string_view name) {
-  const json::value* value = object.if_contains(name);
-  return value && !value->is_null() ? value : nullptr;
-}
-
 std::int64_t number(const json::object& object, std::string_view name) { return object.at(name).as_int64(); }
 
 std::optional<std::int64_t> optional_number(const json::object& object, std::string_view name) {

@@ -42,7 +42,7 @@ bool takes_basic_secret(const boost::json::object& discovery) {
 
 Task<Endpoints> discover_endpoints(identity::OidcProvider provider) {
   CO_TRY_LET(const boost::json::object discovery, co_await discover(provider));
-  Endpoints endpoints{.authorization = std::string(text_of(discovery, "authorization_endpoint")),
+  Endpoints endpoints{.authorization = std::string(text_in(discovery, "authorization_endpoint")),
                       .token = backend_url(provider, discovery, "token_endpoint"),
                       .takes_basic_secret = takes_basic_secret(discovery)};
   const bool may_be_plain = provider.url.starts_with("http://") || provider.discovery_url.starts_with("http://");
@@ -87,11 +87,11 @@ Task<std::string> redeem_code(identity::OidcProvider provider, Endpoints endpoin
   request.body = form_of(fields);
   CO_TRY_LET(const outbound::Response response, co_await ask_issuer(endpoints.token, provider.ca_pem, request));
   const boost::json::object body = parse_object(response.body);
-  if (const std::string_view token = text_of(body, "id_token"); !token.empty()) co_return std::string(token);
+  if (const std::string_view token = text_in(body, "id_token"); !token.empty()) co_return std::string(token);
   co_return error(
       response.status < kFirstServerError ? Errc::invalid_identity_token : Errc::identity_provider_unavailable,
       fmt::format("the token endpoint returned {} without an ID token: {}", response.status,
-                  percent_encode(text_of(body, "error").substr(0, kLoggedBytesMax))));
+                  percent_encode(text_in(body, "error").substr(0, kLoggedBytesMax))));
 }
 
 }  // namespace firn::federation

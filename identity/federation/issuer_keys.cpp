@@ -43,7 +43,7 @@ Task<PublishedKeys> fetch_keys(identity::OidcProvider provider) {
     co_return published;
   }
   CO_TRY_LET(const boost::json::object discovery, co_await discover(provider));
-  const std::string keys_url = backend_url(provider, discovery, "jwks_uri"), named(text_of(discovery, "jwks_uri"));
+  const std::string keys_url = backend_url(provider, discovery, "jwks_uri"), named(text_in(discovery, "jwks_uri"));
   const std::string& source = provider.discovery_url.empty() ? provider.url : provider.discovery_url;
   if (!source.starts_with("http://") && !keys_url.starts_with("https:")) {
     co_return unavailable("its jwks_uri is not https");
@@ -53,7 +53,7 @@ Task<PublishedKeys> fetch_keys(identity::OidcProvider provider) {
   if (!document && named != keys_url && named.starts_with("https:"))
     document = co_await download(named, provider.ca_pem);
   if (!document) co_return document.error();
-  published.issuer = text_of(discovery, "issuer");
+  published.issuer = text_in(discovery, "issuer");
   published.keys = parse_key_set(*document);
   co_return published;
 }
@@ -80,7 +80,7 @@ Task<boost::json::object> discover(identity::OidcProvider provider) {
   const std::string url = is_given ? provider.discovery_url : issuer + "/.well-known/openid-configuration";
   CO_TRY_LET(const std::string text, co_await download(url, provider.ca_pem));
   boost::json::object discovery = parse_object(text);
-  if (!is_given && issuer_url(text_of(discovery, "issuer")) != issuer)
+  if (!is_given && issuer_url(text_in(discovery, "issuer")) != issuer)
     co_return unavailable("its configuration names another issuer");
   co_return discovery;
 }
@@ -92,7 +92,7 @@ std::size_t origin_bytes(std::string_view url) {
 
 std::string backend_url(const identity::OidcProvider& provider, const boost::json::object& discovery,
                         std::string_view member) {
-  const std::string_view url = text_of(discovery, member), issuer = text_of(discovery, "issuer");
+  const std::string_view url = text_in(discovery, member), issuer = text_in(discovery, "issuer");
   const std::size_t origin = origin_bytes(url);
   if (provider.discovery_url.empty() || url.substr(0, origin) != issuer.substr(0, origin_bytes(issuer))) {
     return std::string(url);

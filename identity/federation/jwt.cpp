@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <locale>
 #include <optional>
 
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 
 namespace firn::federation {
@@ -47,9 +47,9 @@ std::string from_base64url(std::string_view segment) {
 json::object decode_segment(std::string_view segment) { return parse_object(from_base64url(segment)); }
 
 std::optional<SigningKey> key_of(const json::object& jwk) {
-  const auto number = [&jwk](std::string_view name) { return from_base64url(text_of(jwk, name)); };
-  if (text_of(jwk, "kty") == "RSA") return SigningKey::rsa(number("n"), number("e"));
-  if (text_of(jwk, "kty") == "EC") return SigningKey::ec(text_of(jwk, "crv"), number("x"), number("y"));
+  const auto number = [&jwk](std::string_view name) { return from_base64url(text_in(jwk, name)); };
+  if (text_in(jwk, "kty") == "RSA") return SigningKey::rsa(number("n"), number("e"));
+  if (text_in(jwk, "kty") == "EC") return SigningKey::ec(text_in(jwk, "crv"), number("x"), number("y"));
   return std::nullopt;
 }
 
@@ -119,16 +119,10 @@ void add_context(identity::WebIdentity& web) {
 Error invalid_token(std::string why) { return client_error(Errc::invalid_identity_token, std::move(why)); }
 
 json::object parse_object(std::string_view text) {
-  boost::system::error_code failure;
   json::parse_options options;
   options.max_depth = kDepthMax;
-  json::value value = json::parse(text, failure, {}, options);
+  json::value value = parse_json(text, options);
   return value.is_object() ? std::move(value.get_object()) : json::object();
-}
-
-std::string_view text_of(const json::object& object, std::string_view name) {
-  const json::value* value = object.if_contains(name);
-  return value != nullptr && value->is_string() ? std::string_view(value->get_string()) : std::string_view();
 }
 
 std::string_view issuer_name(std::string_view url) {
@@ -144,13 +138,13 @@ Result<Jwt> parse_jwt(std::string_view text) {
   const std::size_t first = text.find('.'), second = text.rfind('.');
   const json::object header = decode_segment(text.substr(0, first));
   Jwt token{.text = std::string(text),
-            .algorithm = std::string(text_of(header, "alg")),
-            .key_id = std::string(text_of(header, "kid")),
+            .algorithm = std::string(text_in(header, "alg")),
+            .key_id = std::string(text_in(header, "kid")),
             .claims = decode_segment(text.substr(first + 1, second - first - 1))};
   if (std::ranges::count(kAlgorithms, token.algorithm) == 0 || header.contains("crit")) {
     return invalid_token("The token must be signed with RSA or ECDSA, without critical extensions");
   }
-  token.issuer = text_of(token.claims, "iss");
+  token.issuer = text_in(token.claims, "iss");
   if (token.issuer.empty()) return invalid_token("The token has no issuer");
   return token;
 }
@@ -163,9 +157,9 @@ KeySet parse_key_set(std::string_view document) {
   for (const json::value& each : listed->get_array()) {
     if (!each.is_object() || keys.size() == kKeysMax) continue;
     const json::object& jwk = each.get_object();
-    if (jwk.contains("use") && text_of(jwk, "use") != "sig") continue;
+    if (jwk.contains("use") && text_in(jwk, "use") != "sig") continue;
     if (auto key = key_of(jwk)) {
-      keys.push_back({std::string(text_of(jwk, "kid")), std::string(text_of(jwk, "alg")), std::move(*key)});
+      keys.push_back({std::string(text_in(jwk, "kid")), std::string(text_in(jwk, "alg")), std::move(*key)});
     }
   }
   return keys;
@@ -182,7 +176,7 @@ bool is_signed_by(const Jwt& token, const KeySet& keys) {
 }
 
 Result<identity::WebIdentity> read_claims(const Jwt& token, const identity::OidcProvider& provider, UnixMs now) {
-  identity::WebIdentity web{.provider = provider, .subject = std::string(text_of(token.claims, "sub"))};
+  identity::WebIdentity web{.provider = provider, .subject = std::string(text_in(token.claims, "sub"))};
   if (web.subject.empty() || web.subject.size() > kSubjectBytesMax)
     return invalid_token("The token has no valid subject");
   for (const auto& claim : token.claims) flatten(claim.key(), claim.value(), web.claims);

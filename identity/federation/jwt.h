@@ -5,6 +5,7 @@
 #include <string_view>
 #include <vector>
 
+#include "firn/base/json_reader.h"
 #include "firn/identity/external.h"
 #include "signing_key.h"
 
@@ -28,8 +29,6 @@ struct Jwt {
 Error invalid_token(std::string why);
 /// Empty unless the text is an object within the limits.
 boost::json::object parse_object(std::string_view text);
-/// Empty unless the member is a string.
-std::string_view text_of(const boost::json::object& object, std::string_view name);
 
 /// Accepts only the RSA and ECDSA algorithms.
 Result<Jwt> parse_jwt(std::string_view text);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 #include "firn/kms/request_counters.h"
 
 namespace firn::kms {
@@ -31,9 +32,8 @@ std::string base_path(std::string path, const std::string& mount) {
 }
 
 Result<std::string> text_member(const json::object& data, std::string_view name) {
-  const json::value* value = data.if_contains(name);
-  if (value == nullptr || !value->is_string()) return unavailable(fmt::format("the response has no {}", name));
-  return std::string(value->get_string());
+  if (const auto text = find_string(data, name)) return std::string(*text);
+  return unavailable(fmt::format("the response has no {}", name));
 }
 
 /// The first of the response's `errors`. A key that does not exist has none.
@@ -125,8 +125,7 @@ Task<json::object> Vault::call(std::string_view operation, std::string key, json
     co_return unavailable(
         fmt::format("{} of key {} returned {}{}{}", operation, key, response->status, text.empty() ? "" : ": ", text));
   }
-  boost::system::error_code failure;
-  json::value parsed = json::parse(response->body, failure);
+  json::value parsed = parse_json(response->body);
   json::value* data = parsed.is_object() ? parsed.get_object().if_contains("data") : nullptr;
   if (data == nullptr || !data->is_object()) co_return unavailable("the response is not that of a transit engine");
   co_return std::move(data->get_object());

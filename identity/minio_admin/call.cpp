@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <ctime>
 #include <utility>
 
 #include "firn/base/ascii.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 #include "firn/ldap/names.h"
 
@@ -23,11 +23,6 @@ constexpr std::array kFailures{&kNoSuchUser,    &kNoSuchGroup,    &kNoSuchPolicy
 /// A parsed value takes up to about 100 bytes beside its text.
 constexpr std::ptrdiff_t kJsonValuesMax = 1'000'000;
 
-const json::value* member(const json::object& object, std::string_view name) {
-  const json::value* value = object.if_contains(name);
-  return value == nullptr || value->is_null() ? nullptr : value;
-}
-
 Error wrong_type(std::string_view name, std::string_view type) {
   return invalid("\"" + std::string(name) + "\" must be " + std::string(type) + ".");
 }
@@ -42,8 +37,7 @@ Result<json::value> parse_value(std::string_view text) {
   if (std::ranges::count_if(text, [](char c) { return c == ',' || c == '[' || c == '{'; }) > kJsonValuesMax) {
     return invalid("The JSON has too many values.");
   }
-  boost::system::error_code failure;
-  return json::parse(text, failure);  // At most 32 levels deep.
+  return parse_json(text);  // At most 32 levels deep.
 }
 
 /// Drops fractions of a second.
@@ -118,29 +112,25 @@ Result<json::array> parse_list(std::string_view text) {
 }
 
 Result<std::string> text_at(const json::object& object, std::string_view name) {
-  const json::value* value = member(object, name);
-  if (value == nullptr) return std::string();
-  if (!value->is_string()) return wrong_type(name, "a string");
-  return std::string(value->get_string());
+  if (find_member(object, name) && !find_string(object, name)) return wrong_type(name, "a string");
+  return std::string(text_in(object, name));
 }
 
 Result<bool> flag_at(const json::object& object, std::string_view name) {
-  const json::value* value = member(object, name);
-  if (value == nullptr) return false;
-  if (!value->is_bool()) return wrong_type(name, "true or false");
-  return value->get_bool();
+  if (find_member(object, name) && !find_boolean(object, name).has_value()) return wrong_type(name, "true or false");
+  return flag_in(object, name);
 }
 
 Result<std::uint64_t> number_at(const json::object& object, std::string_view name) {
-  const json::value* value = member(object, name);
-  if (value == nullptr) return std::uint64_t{0};
-  if (!value->is_int64() || value->get_int64() < 0) return wrong_type(name, "a number from 0 to 2^63 - 1");
-  return static_cast<std::uint64_t>(value->get_int64());
+  if (find_member(object, name) && find_integer<std::int64_t>(object, name).value_or(-1) < 0) {
+    return wrong_type(name, "a number from 0 to 2^63 - 1");
+  }
+  return number_in(object, name);
 }
 
 Result<std::vector<std::string>> texts_at(const json::object& object, std::string_view name) {
   std::vector<std::string> texts;
-  const json::value* value = member(object, name);
+  const json::value* value = find_member(object, name);
   if (value == nullptr) return texts;
   if (!value->is_array()) return wrong_type(name, "a list of strings");
   for (const json::value& item : value->get_array()) {
@@ -161,10 +151,10 @@ Result<std::optional<UnixMs>> expiry_at(const json::object& object, std::string_
 
 Result<std::optional<std::string>> policy_at(const json::object& object, std::string_view name) {
   using Policy = std::optional<std::string>;
-  const json::value* value = member(object, name);
+  const json::value* value = find_member(object, name);
   if (value == nullptr) return Policy();
   if (!value->is_object()) return wrong_type(name, "a policy");
-  const json::value* statements = member(value->get_object(), "Statement");
+  const json::value* statements = find_member(value->get_object(), "Statement");
   if (statements != nullptr && *statements != json::array()) {
     TRY_LET(policy::MinioDocument marked, policy::from_minio(json::serialize(*value), policy::Kind::identity));
     return Policy(std::move(marked.document));

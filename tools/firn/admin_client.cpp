@@ -1,10 +1,10 @@
 #include "admin_client.h"
 
-#include <boost/json/parse.hpp>
 #include <chrono>
 #include <pugixml.hpp>
 
 #include "firn/base/clock.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 #include "firn/outbound/url.h"
 #include "progress.h"
@@ -34,9 +34,8 @@ Error refusal(const outbound::Response& answer, Errc code) {
 
 Result<boost::json::object> parse_answer(const outbound::Response& answer) {
   if (answer.status >= kFirstFailure) return refusal(answer, code_of(answer.status));
-  boost::system::error_code failure;
-  auto value = boost::json::parse(answer.body, failure);
-  if (failure || !value.is_object()) {
+  auto value = parse_json(answer.body);
+  if (!value.is_object()) {
     return client_error(Errc::io_error, "the response is not a JSON object; check that the endpoint is a Firn server");
   }
   return std::move(value.as_object());

@@ -1,35 +1,24 @@
 #include "json_fields.h"
 
+#include "firn/base/json_reader.h"
 #include "text.h"
 
 namespace firn::cli {
 
-std::uint64_t number_at(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  if (value == nullptr) return 0;
-  if (value->is_uint64()) return value->as_uint64();
-  return value->is_int64() && value->as_int64() > 0 ? static_cast<std::uint64_t>(value->as_int64()) : 0;
-}
+std::uint64_t number_at(const boost::json::object& object, std::string_view name) { return number_in(object, name); }
 
-bool flag_at(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  return value != nullptr && value->is_bool() && value->as_bool();
-}
+bool flag_at(const boost::json::object& object, std::string_view name) { return flag_in(object, name); }
 
 std::string text_at(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  return value != nullptr && value->is_string() ? printable(std::string(value->as_string())) : std::string();
+  return printable(std::string(text_in(object, name)));
 }
 
 boost::json::object object_at(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  return value != nullptr && value->is_object() ? value->as_object() : boost::json::object();
+  const boost::json::object* found = find_nested(object, name);
+  return found != nullptr ? *found : boost::json::object();
 }
 
-boost::json::array array_at(const boost::json::object& object, std::string_view name) {
-  const auto* value = object.if_contains(name);
-  return value != nullptr && value->is_array() ? value->as_array() : boost::json::array();
-}
+boost::json::array array_at(const boost::json::object& object, std::string_view name) { return rows_in(object, name); }
 
 boost::json::object find_row(const boost::json::object& object, std::string_view name, std::string_view field,
                              std::uint64_t number) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 // Reads the fields of a response. A field that is missing or has another type is zero, false or empty.
+// The results are copies, so the response may be a temporary.
 
 namespace firn::cli {
 

@@ -4,10 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <vector>
 
+#include "firn/base/json_reader.h"
 #include "firn/base/percent_encoding.h"
 #include "firn/base/try.h"
 #include "firn/objects/names.h"
@@ -65,9 +65,8 @@ Result<boost::json::object> RestTable::call(const std::string& method, AdminClie
   if (response.status == 204) return boost::json::object();
   boost::json::parse_options options;
   options.max_depth = kMetadataDepthMax;
-  boost::system::error_code failure;
-  auto value = boost::json::parse(response.body, failure, {}, options);
-  if (failure || !value.is_object()) return unexpected_status(response.status);
+  auto value = parse_json(response.body, options);
+  if (!value.is_object()) return unexpected_status(response.status);
   if (response.status == 200) return std::move(value.as_object());
 
   const boost::json::object problem = object_at(value.as_object(), "error");

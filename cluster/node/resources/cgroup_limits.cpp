@@ -83,7 +83,7 @@ std::optional<std::uint64_t> next_number(std::istream& in) {
   return parse_number(word);
 }
 
-std::optional<std::uint64_t> number_in(const fs::path& path) {
+std::optional<std::uint64_t> number_in_file(const fs::path& path) {
   std::ifstream file(path);
   return next_number(file);
 }
@@ -97,7 +97,7 @@ std::optional<std::uint64_t> cpus_of(std::optional<std::uint64_t> quota, std::op
 
 void read_group(const fs::path& group, CgroupLimits& limits) {
   for (const char* name : {"memory.max", "memory.high", "memory.limit_in_bytes"}) {
-    lower(limits.memory_bytes, number_in(group / name));
+    lower(limits.memory_bytes, number_in_file(group / name));
   }
   // v1 also reports the limit of ancestors that a container cannot see.
   std::ifstream statistics(group / "memory.stat");
@@ -109,10 +109,10 @@ void read_group(const fs::path& group, CgroupLimits& limits) {
   std::ifstream cpu_max(group / "cpu.max");
   const auto quota = next_number(cpu_max);
   lower(limits.cpus, cpus_of(quota, next_number(cpu_max)));
-  lower(limits.cpus, cpus_of(number_in(group / "cpu.cfs_quota_us"), number_in(group / "cpu.cfs_period_us")));
+  lower(limits.cpus, cpus_of(number_in_file(group / "cpu.cfs_quota_us"), number_in_file(group / "cpu.cfs_period_us")));
 
-  if (const auto tasks = number_in(group / "pids.max")) {
-    lower(limits.free_tasks, *tasks - std::min(*tasks, number_in(group / "pids.current").value_or(0)));
+  if (const auto tasks = number_in_file(group / "pids.max")) {
+    lower(limits.free_tasks, *tasks - std::min(*tasks, number_in_file(group / "pids.current").value_or(0)));
   }
 }
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <boost/beast/core/string.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <optional>
 #include <string>
@@ -12,6 +11,7 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "s3/error_elements.h"
@@ -93,9 +93,8 @@ Result<FormPolicy> parse_policy(std::string base64) {
   json::parse_options options;
   options.max_depth = 4;
   options.allow_trailing_commas = true;  // AWS's own examples have them.
-  boost::system::error_code failure;
-  const json::value root = json::parse(text, failure, {}, options);
-  if (failure || !root.is_object()) return invalid_policy("Invalid JSON.");
+  const json::value root = parse_json(text, options);
+  if (!root.is_object()) return invalid_policy("Invalid JSON.");
   const json::value* expiration = root.get_object().if_contains("expiration");
   const json::value* conditions = root.get_object().if_contains("conditions");
   if (expiration == nullptr || !expiration->is_string()) return invalid_policy("Policy missing expiration.");

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <boost/beast/core/string.hpp>
-#include <boost/json/parse.hpp>
 #include <string_view>
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 #include "firn/objects/key_source.h"
 #include "firn/objects/store.h"
@@ -89,9 +89,8 @@ Result<std::string> customer_key(const Request& request, const CustomerHeaders& 
 bool is_kms_context(std::string_view encoded) {
   std::string text;
   if (encoded.size() > kKmsContextBytesMax || !from_base64(encoded, text)) return false;
-  boost::system::error_code failure;
-  const boost::json::value context = boost::json::parse(text, failure);
-  return !failure && context.is_object() &&
+  const boost::json::value context = parse_json(text);
+  return context.is_object() &&
          std::ranges::all_of(context.get_object(), [](const auto& pair) { return pair.value().is_string(); });
 }
 

@@ -7,6 +7,7 @@
 #include <limits>
 #include <map>
 
+#include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg::avro {
@@ -30,23 +31,6 @@ Error invalid_schema(std::string_view why) {
   return client_error(Errc::corrupt, "invalid Avro schema: " + std::string(why));
 }
 
-std::optional<std::string_view> text_of(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  if (!value || !value->is_string()) return std::nullopt;
-  return std::string_view(value->get_string());
-}
-
-std::optional<std::int32_t> int_of(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  if (!value || !value->is_int64() || !std::in_range<std::int32_t>(value->get_int64())) return std::nullopt;
-  return static_cast<std::int32_t>(value->get_int64());
-}
-
-const json::array* array_of(const json::object& object, std::string_view key) {
-  const json::value* value = object.if_contains(key);
-  return value ? value->if_array() : nullptr;
-}
-
 std::string full_name(std::string_view name, std::string_view space) {
   if (space.empty() || name.find('.') != std::string_view::npos) return std::string(name);
   return std::string(space) + '.' + std::string(name);
@@ -62,9 +46,9 @@ class Parser {
     if (value.is_array()) return parse_union(value.get_array(), space);
     if (!value.is_object()) return invalid_schema("a type must be a string, an array or an object");
     const json::object& object = value.get_object();
-    const auto name = text_of(object, "type");
+    const auto name = find_string(object, "type");
     if (!name) return invalid_schema("a type has no \"type\"");
-    Type type{.logical_type = std::string(text_of(object, "logicalType").value_or(""))};
+    Type type{.logical_type = std::string(find_string(object, "logicalType").value_or(""))};
     if (*name == "record" || *name == "enum" || *name == "fixed") return parse_named(object, *name, space, type);
     if (*name != "array" && *name != "map") return by_name(*name, space, std::move(type));
     type.kind = *name == "array" ? Kind::array : Kind::map;
@@ -108,21 +92,21 @@ class Parser {
 
   Result<const Type*> parse_named(const json::object& object, std::string_view kind, std::string_view space,
                                   Type& type) {
-    const auto short_name = text_of(object, "name");
+    const auto short_name = find_string(object, "name");
     if (!short_name) return invalid_schema("a named type has no name");
-    const std::string name = full_name(*short_name, text_of(object, "namespace").value_or(space));
+    const std::string name = full_name(*short_name, find_string(object, "namespace").value_or(space));
     if (name.size() > kNameBytesMax) return invalid_schema("a name is too long");
     if (kind == "record") {
       const std::size_t dot = name.rfind('.');
       TRY(parse_fields(object, std::string_view(name).substr(0, dot == std::string::npos ? 0 : dot), type));
     } else if (kind == "fixed") {
-      const auto size = int_of(object, "size");
+      const auto size = find_integer<std::int32_t>(object, "size");
       if (!size || *size < 0) return invalid_schema("a fixed has no valid size");
       type.kind = Kind::fixed;
       type.size = static_cast<std::uint32_t>(*size);
       type.zero_width = *size == 0;
     } else {
-      const json::array* symbols = array_of(object, "symbols");
+      const json::array* symbols = find_array(object, "symbols");
       if (!symbols) return invalid_schema("an enum has no symbols");
       type.kind = Kind::enumeration;
       type.size = static_cast<std::uint32_t>(symbols->size());
@@ -133,7 +117,7 @@ class Parser {
   }
 
   Result<> parse_fields(const json::object& object, std::string_view space, Type& record) {
-    const json::array* fields = array_of(object, "fields");
+    const json::array* fields = find_array(object, "fields");
     if (!fields) return invalid_schema("a record has no fields");
     record.kind = Kind::record;
     std::size_t zero_width = 0;
@@ -151,10 +135,11 @@ class Parser {
 
   Result<Field> parse_field(const json::value& entry, std::string_view space) {
     const json::object* object = entry.if_object();
-    if (!object || !text_of(*object, "name") || !object->contains("type")) {
+    if (!object || !find_string(*object, "name") || !object->contains("type")) {
       return invalid_schema("a field needs a name and a type");
     }
-    Field field{.name = std::string(*text_of(*object, "name")), .id = int_of(*object, "field-id")};
+    Field field{.name = std::string(*find_string(*object, "name")),
+                .id = find_integer<std::int32_t>(*object, "field-id")};
     const std::size_t first_own = types_.size();
     const std::size_t outer_oldest = std::exchange(oldest_used_, kNone);
     TRY_LET(field.type, parse(object->at("type"), space));

@@ -1,8 +1,8 @@
 #include "firn/iceberg/manifest.h"
 
 #include <algorithm>
-#include <boost/json/parse.hpp>
 
+#include "firn/base/json_reader.h"
 #include "manifest/partition.h"
 #include "manifest/records.h"
 
@@ -164,15 +164,13 @@ Result<ManifestLayout> ManifestReader::layout() const {
     return client_error(Errc::entity_too_large, "invalid manifest: its table schema is too large");
   }
   // Java writes no header property with the id, so it is taken from the schema itself.
-  boost::system::error_code failure;
-  const boost::json::value table_schema = boost::json::parse(text, failure);
-  const auto* id = table_schema.is_object() ? table_schema.get_object().if_contains("schema-id") : nullptr;
+  const boost::json::value table_schema = parse_json(text);
   return ManifestLayout{
       .partition = *partition->definition,
       .unknown_entry_fields = unknown_definitions<ManifestEntry>(schema->root()),
       .unknown_file_fields =
           unknown_definitions<DataFile>(*find_field<ManifestEntry>(schema->root(), kDataFileId)->type),
-      .schema_id = id && id->is_int64() ? std::optional(id->get_int64()) : std::nullopt,
+      .schema_id = find_integer<std::int64_t>(table_schema, "schema-id"),
   };
 }
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/json_reader.h"
 #include "route_table.h"
 
 // Calls to Firn's own admin API, and the reading of its responses.
@@ -19,11 +20,6 @@ Task<json::value> ask_firn(const Call& call, const Backend& backend, std::string
 /// Percent-encodes a name, so that it is one segment of a path.
 std::string segment(std::string_view name);
 
-// A member that is absent or null is empty, 0 or false.
-std::string text_in(const json::value& row, std::string_view name);
-std::uint64_t number_in(const json::value& row, std::string_view name);
-bool flag_in(const json::value& row, std::string_view name);
-const json::array& rows_in(const json::value& row, std::string_view name);
 /// The first row whose member `name` is `value`, or null.
 const json::value* find_row(const json::array& rows, std::string_view name, std::string_view value);
 

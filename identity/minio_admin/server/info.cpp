@@ -54,7 +54,7 @@ void add_unknown_counts(json::object& info, const std::string& reason) {
 
 /// The m of "k+m".
 std::uint64_t parity_of(const json::value& status) {
-  const std::string erasure = text_in(status, "erasure");
+  const std::string erasure(text_in(status, "erasure"));
   return parse_leading_number(erasure.substr(erasure.find('+') + 1)).value_or(0);
 }
 
@@ -97,7 +97,7 @@ bool is_online(const json::value& drive) {
 
 /// Drives on one file system all report its free space. Each gets an equal share, so that mc's sum is right.
 std::uint64_t free_bytes_of(const json::value& drive, const json::array& drives) {
-  const std::string file_system = text_in(drive, "file_system");
+  const std::string file_system(text_in(drive, "file_system"));
   const auto shares = [&file_system](const json::value& other) { return text_in(other, "file_system") == file_system; };
   const std::uint64_t sharing = file_system.empty() ? 1 : std::ranges::count_if(drives, shares);
   const std::uint64_t capacity = number_in(drive, "capacity_bytes");
@@ -112,7 +112,7 @@ json::object drive_json(const json::value& drive, const json::array& drives, con
                    {"pool_index", 0},
                    {"set_index", slot.set},
                    {"disk_index", slot.position}};
-  if (const std::string path = text_in(drive, "path"); !path.empty()) {
+  if (const std::string path(text_in(drive, "path")); !path.empty()) {
     row["endpoint"] = path;
     row["path"] = path;
     row["local"] = true;
@@ -143,7 +143,7 @@ json::array nodes_of(const Call& call, const json::value& status) {
 
 json::object server_json(const json::value& node, const json::array& nodes) {
   json::object server{{"endpoint", text_in(node, "address")}, {"state", state_of(node)}, {"poolNumber", 1}};
-  if (const std::string version = text_in(node, "version"); !version.empty()) {
+  if (const std::string version(text_in(node, "version")); !version.empty()) {
     server["version"] = "Firn " + version;
     server["uptime"] = number_in(node, "uptime_seconds");
   }
@@ -210,7 +210,7 @@ json::object usage_json(const json::value& usage, UnixMs now) {
 Task<json::value> server_info(const Call& call, const Backend& backend) {
   CO_TRY_LET(const json::value status, co_await ask_firn(call, backend, "GET", "status"));
   json::object info = info_json(call, status);
-  if (const std::string reason = text_in(status, "why_unknown"); !reason.empty()) {
+  if (const std::string reason(text_in(status, "why_unknown")); !reason.empty()) {
     add_unknown_counts(info, reason);
   } else if (const auto usage = co_await ask_firn(call, backend, "GET", "usage")) {
     add_counts(info, *usage);

@@ -100,7 +100,7 @@ json::object target_settings_json(const Call& call, const TargetRequest& wanted,
 
 /// `listed` is the target in Firn's list. mc needs the member "credentials".
 json::object target_json(const Source& source, const json::value& listed, const std::string& arn) {
-  const std::string url = text_in(listed, "url");
+  const std::string url(text_in(listed, "url"));
   const json::value* const stream = find_row(rows_in(listed, "buckets"), "bucket", source.bucket);
   return {{"sourcebucket", source.bucket},
           {"arn", arn},
@@ -122,9 +122,9 @@ json::array targets_json(const Source& source, const json::value& listed) {
   json::array rows;
   for (const json::value& target : rows_in(listed, "targets")) {
     if (flag_in(target, "missing")) continue;
-    const std::string name = text_in(target, "name");
+    const std::string name(text_in(target, "name"));
     std::set<std::string> arns;
-    if (name.starts_with(source.prefix)) arns.insert(arn_of(name, text_in(target, "bucket")));
+    if (name.starts_with(source.prefix)) arns.insert(arn_of(name, std::string(text_in(target, "bucket"))));
     for (const push::Rule& rule : source.configuration.rules) {
       if (rule.target == name) arns.insert(rule.arn);
     }

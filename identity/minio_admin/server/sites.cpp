@@ -38,7 +38,7 @@ Result<bool> is_member(const json::value& status, const SiteRequest& site) {
   const json::value* member = find_row(rows_in(status, "sites"), "name", site.name);
   if (member == nullptr) member = find_row(rows_in(status, "sites"), "url", site.url);
   if (member == nullptr) return false;
-  const std::string name = text_in(*member, "name"), url = text_in(*member, "url");
+  const std::string name(text_in(*member, "name")), url(text_in(*member, "url"));
   if (url != site.url) return invalid(fmt::format("The site {} has the URL {}. Use 'firn site set'.", name, url));
   if (flag_in(*member, "reachable")) return true;
   return invalid(
@@ -81,7 +81,7 @@ json::value differences(const json::value& status, Flags flags, const StateAt& s
   json::object by_site;
   bool in_sync = true;
   for (const json::value& site : rows_in(status, "sites")) {
-    const std::string name = text_in(site, "name"), state = state_at(name);
+    const std::string name(text_in(site, "name")), state = state_at(name);
     const bool present = !state.empty() && state != "separate", current = state == "in_sync" || state == "manager";
     by_site[name] = json::object{{flags.present, present}, {flags.mismatch, present && !current}};
     in_sync = in_sync && current;
@@ -91,12 +91,12 @@ json::value differences(const json::value& status, Flags flags, const StateAt& s
 
 std::string state_in(const json::array& rows, const std::string& site) {
   const json::value* const row = find_row(rows, "site", site);
-  return row != nullptr ? text_in(*row, "state") : std::string();
+  return row != nullptr ? std::string(text_in(*row, "state")) : std::string();
 }
 
 /// `bucket` is a row of "buckets", or of "not_replicated" for one that only this site has.
 json::value bucket_differences(const json::value& status, const json::value& bucket, Flags flags) {
-  const std::string writer =
+  const std::string_view writer =
       bucket.as_object().contains("writer") ? text_in(bucket, "writer") : text_in(status, "site");
   return differences(status, flags, [&](const std::string& site) {
     return site == writer ? std::string("in_sync") : state_in(rows_in(bucket, "replicas"), site);
@@ -157,7 +157,7 @@ Task<> add_expiry_rules(json::object& result, const json::value& status, metadat
   std::uint64_t count = 0;
   const Flags flags{"HasILMExpiryRules", "ILMExpiryRuleMismatch"};
   for (const json::value* row : buckets_of(status)) {
-    const std::string name = text_in(*row, "name");
+    const std::string name(text_in(*row, "name"));
     const auto bucket = co_await metadata.find_bucket(name);
     if (bucket.code() == Errc::no_such_bucket) continue;
     if (!bucket) co_return bucket.error();

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <boost/asio/this_coro.hpp>
-#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <chrono>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include "control/join.h"
 #include "control/site_view.h"
 #include "firn/base/digest.h"
+#include "firn/base/json_reader.h"
 #include "firn/metadata/wire.h"
 #include "firn/outbound/client.h"
 #include "firn/outbound/signer.h"
@@ -67,13 +67,10 @@ Error join_rejection(const Member& site, const outbound::Response& response) {
 }
 
 bool decode_response(const std::string& body, JoinResponse& response) {
-  boost::system::error_code failure;
-  const boost::json::value document = boost::json::parse(body, failure);
-  const boost::json::value* message =
-      !failure && document.is_object() ? document.get_object().if_contains("message") : nullptr;
+  const boost::json::value document = parse_json(body);
+  const auto message = find_string(document, "message");
   std::string bytes;
-  return message != nullptr && message->is_string() && from_base64(message->get_string(), bytes) &&
-         metadata::wire::decode(bytes, response);
+  return message && from_base64(*message, bytes) && metadata::wire::decode(bytes, response);
 }
 
 }  // namespace

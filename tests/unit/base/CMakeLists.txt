@@ -10,6 +10,7 @@ firn_test(base_test
     file_versions_test.cpp
     gate_test.cpp
     guess_limit_test.cpp
+    json_reader_test.cpp
     heap_trimmer_test.cpp
     ids_test.cpp
     log_test.cpp
@@ -29,6 +30,7 @@ firn_test(base_test
     text_codec_test.cpp
     time_formats_test.cpp
   SUPPORT temp_directory
+  LINKS Boost::json
   PRIVATE_OF base)
 
 firn_test_support(temp_directory

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/json_reader.h"
 #include "firn/base/result.h"
 
 /// Type checks for JSON objects from outside, and accessors for the members that passed them.
@@ -47,8 +48,7 @@ Error invalid(fmt::format_string<Args...> format, Args&&... args) {
   return client_error(Errc::invalid_argument, fmt::format(format, std::forward<Args>(args)...));
 }
 
-// The member's shape must have been checked.
-const json::value* find_member(const json::object& object, std::string_view name);
+// The member's shape must have been checked. These throw on another type: a list that read as empty could lose files.
 std::int64_t number(const json::object& object, std::string_view name);
 std::optional<std::int64_t> optional_number(const json::object& object, std::string_view name);
 std::string_view text(const json::object& object, std::string_view name);
