@@ -17,8 +17,7 @@ Task<Reply> delete_bucket_setting(Request& request);
 /// Whether Firn can store the setting. Otherwise Put is NotImplemented, and Get and Delete find nothing.
 bool is_stored_setting(std::string_view subresource);
 
-/// A setting is the entry (bucket, kSettingKind, subresource).
-inline constexpr std::string_view kSettingKind = "s3-setting";
+using metadata::kSettingKind;
 
 /// The stored entry, if the bucket has that setting. Errc::no_such_bucket.
 Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource);

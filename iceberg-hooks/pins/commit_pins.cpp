@@ -105,7 +105,7 @@ Task<> find_leading_slash(std::string& found, std::vector<metadata::PinnedFile> 
 
 /// With MinIO's dialect, engines read such a file under another key, which the table would not pin.
 Task<> reject_dropped_slash(const WarehouseFiles& files, const TableRoots& roots) {
-  const metadata::GetEntry query{files.bucket(), std::string(metadata::kDialectKind),
+  const metadata::GetEntry query{files.bucket(), std::string(metadata::kSettingKind),
                                  std::string(metadata::kDialectKey)};
   CO_TRY_LET(const auto dialect, co_await files.context().metadata().read(query));
   if (!dialect) co_return Unit{};

@@ -115,7 +115,7 @@ Result<> apply_entry_changes(Context& context, BucketId scope, const std::vector
     TRY(log_entry_change(context, scope, change));
     if (change.action == EntryAction::remove) kEntryRows.erase(context.state, scope, suffix);
     if (change.action != EntryAction::put) continue;
-    if (change.kind == kDialectKind && change.key == kDialectKey) TRY(check_no_leading_slashes(context.state, scope));
+    if (change.kind == kSettingKind && change.key == kDialectKey) TRY(check_no_leading_slashes(context.state, scope));
     const Entry entry{.value = change.value, .revision = revision_of(context), .modified_ms = context.now_ms};
     kEntryRows.put(context.state, scope, suffix, entry);
   }

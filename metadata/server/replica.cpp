@@ -10,6 +10,7 @@
 #include "firn/base/metrics.h"
 #include "firn/base/runtime.h"
 #include "firn/base/try.h"
+#include "firn/metadata/entries.h"
 #include "query/query.h"
 #include "rows/scoped.h"
 
@@ -38,7 +39,7 @@ struct Touched {
 Touched watched_entries_in(const Transaction& changes) {
   static const std::string kRows = kEntryRows.prefix();
   static const std::string kIdentity = kEntryRows.key(kClusterScope, "iam-");
-  static const std::string kSetting = entry_suffix("s3-setting", {});
+  static const std::string kSetting = entry_suffix(kSettingKind, {});
   static const std::string kVersioning = entry_suffix("versioning", {});
   static const std::string kNotification = entry_suffix("notification", {});
   const Transaction::Changes& rows = changes.changes()[static_cast<std::size_t>(kEntryRows.family)];

@@ -37,7 +37,7 @@ std::optional<BucketDialect> parse_dialect(std::string_view name) {
 }
 
 InitialEntry minio_dialect_entry() {
-  return {std::string(kDialectKind), std::string(kDialectKey), encode_value(StoredDialect{BucketDialect::minio})};
+  return {std::string(kSettingKind), std::string(kDialectKey), encode_value(StoredDialect{BucketDialect::minio})};
 }
 
 std::string with_single_slashes(std::string path) {

@@ -15,7 +15,6 @@
 namespace firn::objects {
 namespace {
 
-constexpr std::string_view kSettingKind = "s3-setting";
 constexpr std::string_view kNotificationKind = "notification";
 /// Per thread, in stored bytes. A shard that exceeds it starts empty again.
 constexpr std::size_t kShardBytesMax = 4 << 20;
@@ -113,7 +112,7 @@ Task<BucketSettingsPtr> SettingsCache::read(BucketId bucket, metadata::ReadToken
   const std::uint64_t generation = state_->generation(bucket);
   if (BucketSettingsPtr known = state_->shard().find(bucket, generation)) co_return known;
 
-  const metadata::ListEntries query{.scope = bucket, .kind = std::string(kSettingKind)};
+  const metadata::ListEntries query{.scope = bucket, .kind = std::string(metadata::kSettingKind)};
   CO_TRY_LET(auto page, co_await state_->metadata.read(query));
   if (page.truncated) co_return error(Errc::corrupt, "a bucket has more settings than fit into one page");
   auto settings = std::make_shared<BucketSettings>();

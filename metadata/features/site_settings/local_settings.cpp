@@ -7,6 +7,7 @@
 #include "apply/catalog.h"
 #include "changes/change_rows.h"
 #include "firn/metadata/due_keys.h"
+#include "firn/metadata/entries.h"
 #include "firn/metadata/import.h"
 #include "firn/metadata/site_settings.h"
 #include "firn/metadata/sites.h"
@@ -36,8 +37,8 @@ std::string_view kind_of_entry(std::string_view row) {
 bool stays_in_returned_bucket(std::string_view row) {
   const std::string_view kind = kind_of_entry(row);
   const std::string_view suffix = ScopedRows::suffix_of(row);
-  return kind == kVersioningKind || kind == kLocalOnlyKind || suffix == entry_suffix("s3-setting", "owner") ||
-         suffix == entry_suffix("s3-setting", "encryption") || suffix == entry_suffix("s3-setting", "systemTables");
+  return kind == kVersioningKind || kind == kLocalOnlyKind || suffix == entry_suffix(kSettingKind, "owner") ||
+         suffix == entry_suffix(kSettingKind, "encryption") || suffix == entry_suffix(kSettingKind, "systemTables");
 }
 
 Result<> copy_local_entries(Context& context, const std::string& begin, const std::string& end, BucketId shadow) {

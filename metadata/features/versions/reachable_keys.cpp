@@ -11,7 +11,7 @@ namespace firn::metadata {
 
 Result<> check_key_is_reachable(const Reader& state, BucketId bucket, std::string_view key) {
   if (!key.starts_with('/')) return {};
-  TRY_LET(const auto dialect, kEntryRows.get<Entry>(state, bucket, entry_suffix(kDialectKind, kDialectKey)));
+  TRY_LET(const auto dialect, kEntryRows.get<Entry>(state, bucket, entry_suffix(kSettingKind, kDialectKey)));
   if (!dialect) return {};
   return client_error(Errc::invalid_argument,
                       "The bucket has MinIO's dialect, and cannot store a key that starts with a slash.");

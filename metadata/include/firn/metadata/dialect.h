@@ -5,20 +5,21 @@
 #include <string_view>
 
 #include "firn/metadata/client.h"
+#include "firn/metadata/entries.h"
 
 namespace firn::metadata {
 
 /// Whether a bucket behaves as in AWS or in MinIO: docs/operations/from-minio.md. The numbers are on disk.
 enum class BucketDialect : std::uint8_t { aws = 0, minio = 1 };
 
-/// The bucket's entry (kDialectKind, kDialectKey). A bucket with AWS's dialect has none.
+/// The bucket's entry (kSettingKind, kDialectKey). A bucket with AWS's dialect has none.
 ///
 /// With MinIO's dialect, no request can name a key that starts with a slash. Apply therefore rejects such a key while
 /// the entry exists, and the entry while such a key exists.
 struct StoredDialect {
   BucketDialect dialect = BucketDialect::aws;
 };
-inline constexpr std::string_view kDialectKind = "s3-setting", kDialectKey = "dialect";
+inline constexpr std::string_view kDialectKey = "dialect";
 /// Earlier releases would ignore the entry.
 inline constexpr std::uint32_t kLevelOfDialects = 4;
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <string_view>
 #include "firn/metadata/client.h"
 
 /// The entry store: small values under (scope, kind, key), each with a revision.
@@ -16,6 +17,9 @@ namespace firn::metadata {
 /// A scope is the id of a bucket, whose entries live in its metadata group and are dropped with it, or one of these.
 inline constexpr BucketId kClusterScope{};
 constexpr BucketId group_scope(GroupId group) { return {group_mark(group)}; }
+
+/// A bucket's S3 setting is the entry (bucket, kSettingKind, subresource).
+inline constexpr std::string_view kSettingKind = "s3-setting";
 
 /// Identifies one write. Rises within a metadata group and is never reused, not even after a delete or a restore.
 using Revision = std::uint64_t;
