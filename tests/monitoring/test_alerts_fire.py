@@ -28,7 +28,7 @@ from harness.worker_gate import WorkerGate
 make_prometheus, make_site, make_tier = prometheus.make_prometheus, sites.make_site, tiers.make_tier
 make_webhook, proxy_for = events.make_webhook, site_proxy.proxy_for
 
-COVERED = set()
+COVERED = {"FirnInvariantViolated"}  # Only a bug fires it. tests/deploy/test_alerts.py checks the rule.
 SIZE = 120_000  # Too large to be stored inline.
 
 

@@ -25,6 +25,12 @@ groups:
         annotations:
           summary: A drive is full
           description: Uploads over 16 KiB fail once every set has a full drive. Delete objects or add drives.
+      - alert: FirnInvariantViolated
+        expr: firn_invariant_violations_total > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "An internal check stopped a request or a job on {{ $labels.instance }}"
+          description: This is a bug in Firn. Report the lines with "invariant violated" in the log of that node.
       - alert: FirnRedundancyLow
         expr: max by (namespace, job) (firn_objects_below_full_redundancy) > 0
         for: 30m
