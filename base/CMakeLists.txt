@@ -20,6 +20,7 @@ firn_library(base
     src/file_versions.cpp
     src/gate.cpp
     src/ids.cpp
+    src/invariant.cpp
     src/log.cpp
     src/metrics.cpp
     src/percent_decoding.cpp
@@ -59,6 +60,7 @@ firn_library(base
     include/firn/base/held_memory.h
     include/firn/base/ids.h
     include/firn/base/json_reader.h
+    include/firn/base/invariant.h
     include/firn/base/log.h
     include/firn/base/log_format.h
     include/firn/base/log_history.h

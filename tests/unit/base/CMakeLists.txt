@@ -13,6 +13,7 @@ firn_test(base_test
     json_reader_test.cpp
     heap_trimmer_test.cpp
     ids_test.cpp
+    invariant_test.cpp
     log_test.cpp
     lru_cache_test.cpp
     metrics_test.cpp
