@@ -12,22 +12,22 @@
 
 namespace firn::objects {
 
-/// Finds extents that no metadata refers to: what a crash between shards and commit leaves, what uploads that broke off
-/// leave, and what a drive that was out still holds of extents freed meanwhile. Only extents of closed leases without a
-/// holder are orphans, so a slow upload is safe however slow it is.
+/// Finds extents that no metadata references. They are left by a crash between shard write and commit, by interrupted
+/// uploads, and on drives that were out when extents were freed. Only an unreferenced extent of a closed lease is an
+/// orphan, so even the slowest upload is safe.
 ///
 /// Each drive is walked in extent order from the lease where its last finished walk ended, up to the first lease that
 /// is still open: once at the start, and again when leases were closed since. A drive that missed removals, or was
 /// replaced, is walked whole. Each metadata group has leases of its own, and so walks of its own.
 ///
-/// While a node is away, what it had open stays open, and walks go on above that without being recorded. No write that
-/// it may still be at loses anything: what is under an open lease is needed, as metadata says, and a lease that is
-/// closed never opens again. Under a closed one no extent gets its first holder, so what was once an orphan stays one.
+/// While a node is down, its leases stay open, and sweeps continue above them without recording progress. This cannot
+/// harm its writes: the metadata reports every extent of an open lease as needed, and a closed lease never reopens. No
+/// extent of a closed lease can get its first reference, so an orphan stays an orphan.
 class OrphanSweeper {
  public:
   static constexpr std::string_view kJobName = "orphan-sweep";
-  /// Between walks over the same leases while a node is away. Each looks at all that was written since, to find only
-  /// what was left by nodes that were away themselves for a while.
+  /// The pause between sweeps of the same leases while a node is down. Each scans everything written since, and finds
+  /// only the leftovers of other nodes that were down for a while.
   static constexpr std::chrono::hours kAheadPause{24};
 
   explicit OrphanSweeper(MaintenanceContext context, std::size_t records_per_list = 1'000);
@@ -39,9 +39,9 @@ class OrphanSweeper {
 
  private:
   struct Progress {
-    LeaseId swept_below;      ///< As recorded by this process; 0: what metadata says.
+    LeaseId swept_below;      ///< As recorded by this process. 0: read it from the metadata.
     std::uint64_t again = 0;  ///< Rises with each `sweep_again`: a walk begun before one ends nothing.
-    LeaseId ahead_below;      ///< Walked while a node is away; not recorded.
+    LeaseId ahead_below;      ///< Swept while a node is down. Not persisted.
     std::optional<std::chrono::steady_clock::time_point> ahead_since;  ///< When all of that was walked last.
   };
   struct Found {
@@ -57,7 +57,7 @@ class OrphanSweeper {
   /// Null unless it is in.
   std::shared_ptr<volume::DriveService> find_in(DriveIndex drive) const;
   Task<> sweep(Walk walk, LeaseId end);
-  /// The same above what is recorded, while a node is away.
+  /// The same above the recorded position, while a node is down.
   Task<> sweep_ahead(Walk walk, LeaseId end);
   Task<> sweep_leases(volume::DriveService& service, LeaseId from, LeaseId end);
   /// Removes the orphans of one page of records under `end`, and moves `after` on. True when that was the last page.
@@ -68,7 +68,7 @@ class OrphanSweeper {
   const std::size_t records_per_list_;
   std::map<Walk, Progress> progress_;
   std::uint64_t removed_ = 0;  ///< Orphans, in the current step.
-  jobs::Run* run_ = nullptr;   ///< Of the current step.
+  jobs::Run* run_ = nullptr;   ///< Set during a step.
 };
 
 }  // namespace firn::objects

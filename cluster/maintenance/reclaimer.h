@@ -11,18 +11,18 @@
 
 namespace firn::objects {
 
-/// Garbage collection: takes extents that lost their last holder off the drives, after a grace period, and once no
-/// reader is open any more that may have found them in a record: these are told of within that period.
+/// Garbage collection: deletes extents from the drives after they lose their last reference. Waits for a grace period,
+/// and for all readers that may have looked them up. Such readers are reported within the grace period.
 ///
-/// The period is over when this clock says so, or when the entry was in the queue that long ago: the metadata's time
-/// never goes back, so one node whose clock was ahead makes all that is freed later look young until then.
+/// The grace period ends by the entry's timestamp, or once the entry has been observed in the queue for that long.
+/// Metadata time is monotonic, so one node with a fast clock can make all later entries look recent.
 ///
-/// Durability: a free-queue entry is dropped only once every drive's index has flushed the removal, so a crash at any
-/// point repeats removals (they are idempotent) and forgets none. A drive that is in and can't forget holds up its own
-/// sets alone, and so does one that has gone out lately. One that is out for longer is not waited for: before the first
-/// entry that it may miss is dropped, it is recorded that an orphan sweep of all of it is due. One that returns before
-/// the entry is dropped, whose sweep may have met it, makes another version of the map, under which nothing is dropped
-/// before that drive was told.
+/// Durability: a free queue entry is dropped only after every drive's index has flushed the removal, so a crash repeats
+/// removals, which are idempotent, and loses none. A drive that is in but fails to delete, or went out recently, blocks
+/// only its own sets. A drive that is out for longer is skipped, and a full orphan sweep of it is recorded as due
+/// before any entry that it may miss is dropped. If it returns before the entry is dropped, its sweep may already have
+/// passed the extent. But its return changes the map version, under which nothing is dropped until that drive has
+/// received the removal.
 class Reclaimer {
  public:
   static constexpr std::string_view kJobName = "reclaim";
@@ -50,7 +50,7 @@ class Reclaimer {
     std::uint64_t seen = 0;  ///< The last one there was at `seen_at`.
     std::optional<std::chrono::steady_clock::time_point> seen_at;
   };
-  /// What one step meets in a queue.
+  /// The state of one step's pass over a queue.
   struct Walk {
     metadata::GroupId group;
     std::set<SetId> blocked;   ///< With a drive that is in and can't forget, or that has gone out lately.
@@ -58,16 +58,16 @@ class Reclaimer {
     bool looks_young = false;  ///< An entry of a time that is still to come ended the last list.
     bool warned = false;
   };
-  /// Of a drive that is out.
+  /// Tracks a drive that is out.
   struct Absence {
     std::chrono::steady_clock::time_point since;
     bool noted = false;  ///< That it must be swept.
   };
-  /// What can go, and its places in the queue.
+  /// The extents that can be deleted, and their queue positions.
   struct Due {
     volume::ExtentsBySet extents;
     std::map<SetId, std::vector<std::uint64_t>> sequences;
-    std::uint64_t last = 0;  ///< The last entry whose time has come, be it held up or not; 0: there is none.
+    std::uint64_t last = 0;  ///< The last entry that is due, even if blocked. 0 if none.
   };
 
   Task<jobs::Outcome> step(jobs::Run& run);
@@ -87,7 +87,7 @@ class Reclaimer {
   std::map<DriveIndex, Absence> absences_;
   std::map<metadata::GroupId, Queue> queues_;
   std::uint64_t reclaimed_ = 0;  ///< Extents, in the current step.
-  jobs::Run* run_ = nullptr;     ///< Of the current step.
+  jobs::Run* run_ = nullptr;     ///< Set during a step.
 };
 
 }  // namespace firn::objects

@@ -13,9 +13,8 @@
 
 namespace firn::objects {
 
-/// Works off the list of extents that are short of a shard: written while a drive was out, owed by a replacement, or
-/// found damaged. The fewer further shards an extent can lose, the sooner it is its turn; which ones can lose none is
-/// looked up again and again while the others are repaired.
+/// Repairs degraded extents: those written while a drive was out, missing from a replacement drive, or found damaged.
+/// Extents with the least remaining redundancy go first. The list is repeatedly rescanned for extents with none left.
 ///
 /// An extent is rebuilt by the node that has the first drive which lacks one of its shards. Where two do it at once, as
 /// when they know different maps, both write the same.
@@ -40,12 +39,12 @@ class Repairer final : public Repair {
  private:
   static constexpr std::size_t kReportsMax = 10'000;
   static constexpr std::size_t kBatch = 1'000;
-  static constexpr std::uint64_t kStripeBytes = 4ULL << 20;  ///< Of 4+2, in a large extent.
+  static constexpr std::uint64_t kStripeBytes = 4ULL << 20;  ///< For a large extent at 4+2.
   static constexpr std::size_t kAtOnce = 8;                  ///< Enough to share flushes; more would hold up clients.
   /// So many small extents, which together fill at most a stripe. Flushes, and not bytes, bound their repair.
   static constexpr std::size_t kSmallAtOnce = 64;
-  /// An extent's turn is how many further shards it can lose. Those that have lost more than parity makes good come
-  /// last: most can't be rebuilt, and trying takes as long as a repair.
+  /// An extent's turn is the number of further shards that it can lose. Extents that have lost more than m come last:
+  /// most cannot be rebuilt, and an attempt takes as long as a repair.
   static constexpr unsigned kLastTurn = erasure::kParityShardsMax;
   /// The least time between two looks for extents that can lose no shard more. After a look that took long, because the
   /// list has millions or repairs failed, the others get ten times as long.
@@ -54,13 +53,14 @@ class Repairer final : public Repair {
   static constexpr std::chrono::milliseconds kFruitlessPauseMax{60'000};
   /// Between two looks at a list that others add to.
   static constexpr std::chrono::milliseconds kSharedPauseMax{5'000};
-  /// How long what left the list is asked for. If it was freed, it is gone by then, or will be removed once more.
+  /// How long an extent that left the degraded list is rechecked. If it was freed, it is deleted by then, or will be
+  /// deleted again.
   static constexpr std::chrono::minutes kRemovedPatience{10};
 
   using Extents = std::vector<metadata::DegradedExtent>;
 
   Task<jobs::Outcome> step(jobs::Run& run);
-  /// Records in metadata what was reported. What is refused stays reported.
+  /// Records the reported damage in the metadata. Rejected reports stay pending.
   Task<bool> record_reports();
   Task<bool> repair_degraded();
   /// Walks the list once and repairs the extents whose turn it is, or was before.
@@ -98,9 +98,9 @@ class Repairer final : public Repair {
   std::set<ExtentId> failed_in_step_;  ///< At most `kReportsMax`.
   std::atomic<std::uint64_t> failing_{0}, pending_{0};
   RateMeter repaired_bytes_;
-  Errc last_failure_ = Errc::internal;  ///< Of the latest repair that failed.
+  Errc last_failure_ = Errc::internal;  ///< The error of the latest failed repair.
   std::uint64_t repaired_before_step_ = 0;
-  jobs::Run* run_ = nullptr;  ///< Of the current step.
+  jobs::Run* run_ = nullptr;  ///< Set during a step.
 };
 
 }  // namespace firn::objects

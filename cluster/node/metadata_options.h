@@ -8,12 +8,12 @@
 
 namespace firn::server {
 
-/// Of how many of its drives a cluster's node may lose the metadata: the other nodes have the rest.
+/// How many drive losses a cluster node's local metadata tolerates. The other nodes provide further redundancy.
 std::uint16_t node_losses(std::size_t drives);
 
 /// How a single machine's metadata lies on the drives of the plan,
 metadata::Node::Options machine_metadata(const DrivePlan& plan);
-/// and how that of a cluster's node: none on drives that were added later.
+/// The same for a cluster node. Drives that were added later hold no metadata.
 metadata::Node::Options node_metadata(const DrivePlan& plan);
 
 }  // namespace firn::server

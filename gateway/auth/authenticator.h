@@ -22,7 +22,7 @@ enum class PayloadForm : std::uint8_t {
 };
 inline bool is_aws_chunked(PayloadForm form) { return form >= PayloadForm::streaming_signed; }
 
-/// What chunk signatures are computed from: each covers the one before it, the first the request's.
+/// The inputs of chunk signatures. Each signature covers the previous one, starting from the request's.
 struct ChunkSeed {
   SigningKey key;
   SigningTime time;
@@ -35,7 +35,7 @@ enum class Mechanism : std::uint8_t {
   header,               ///< Authorization: AWS4-HMAC-SHA256 …
   presigned,            ///< X-Amz-Signature in the query.
   header_version_2,     ///< Authorization: AWS key:signature.
-  presigned_version_2,  ///< Signature in the query: what boto3 and awscli still make unless told otherwise.
+  presigned_version_2,  ///< Signature in the query: still the default of boto3 and awscli.
 };
 inline bool is_presigned(Mechanism mechanism) {
   return mechanism == Mechanism::presigned || mechanism == Mechanism::presigned_version_2;

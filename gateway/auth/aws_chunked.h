@@ -33,7 +33,7 @@ class AwsChunkedDecoder {
   };
   explicit AwsChunkedDecoder(Options options);
 
-  /// Payload bytes that come next without framing between them; 0 when framing comes next.
+  /// The payload bytes before the next framing. 0 if framing is next.
   std::uint64_t payload_left() const { return state_ == State::payload ? chunk_left_bytes_ : 0; }
   /// Takes framing from the front of `bytes`; returns how much. Stops where payload begins.
   Result<std::size_t> consume(ByteView bytes);

@@ -10,7 +10,7 @@
 
 namespace firn::gateway {
 
-/// What a request says about its own signature; nothing of it is believed yet. Views into the request.
+/// A request's unverified signature parameters. Views into the request.
 struct SignatureClaim {
   std::string_view access_key;
   CredentialScope scope;

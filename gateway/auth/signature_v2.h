@@ -9,8 +9,8 @@
 
 namespace firn::gateway {
 
-/// What a request says of its Signature V2, in the header ("Authorization: AWS key:signature") or in the query
-/// ("?AWSAccessKeyId=…&Expires=…&Signature=…"); nothing of it is believed yet. Views into the request.
+/// A request's unverified Signature V2 parameters, from the header ("Authorization: AWS key:signature") or the query
+/// ("?AWSAccessKeyId=…&Expires=…&Signature=…"). Views into the request.
 struct Version2Claim {
   Mechanism mechanism = Mechanism::header_version_2;
   std::string_view access_key;

@@ -16,7 +16,7 @@ namespace firn::gateway {
 /// How the signer ordered the values of a repeated query parameter. AWS sorts them; MinIO's Go clients do not.
 enum class ValueOrder : std::uint8_t { sorted, as_sent };
 
-/// What a signature covers, as the client sent it. Views into the request's head.
+/// The signed parts of a request, as the client sent them. Views into the request's head.
 struct RequestToSign {
   std::string_view method;
   std::string_view raw_path;
@@ -60,7 +60,7 @@ class SigningKeyCache {
  public:
   static SigningKeyCache& for_this_thread();
   const SigningKey* find(std::uint64_t credential_id, const CredentialScope& scope) const;
-  /// Only for a scope whose signature was right: strangers can't push keys out.
+  /// Call only after a valid signature, so that unauthenticated clients cannot evict keys.
   void remember(std::uint64_t credential_id, const CredentialScope& scope, const SigningKey& key);
 
  private:

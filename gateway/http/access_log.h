@@ -37,8 +37,8 @@ class AccessLog {
     std::chrono::nanoseconds duration{0};
   };
   void write(const Line& line);
-  /// What is written from now on is in the file that has the path then, made when absent: the one so far may have been
-  /// renamed. Where that fails, the log says so and the lines go on to the one so far. Standard output stays as it is.
+  /// Reopens the path for log rotation, creating the file if needed. On failure, logs the error and keeps writing to
+  /// the old file. Has no effect on standard output.
   void reopen() { file_->reopen(); }
 
   /// Some 4,000 lines: a second of a busy server, while a log disk stalls.

@@ -16,7 +16,7 @@ class BodyFraming {
   static BodyFraming with_length(std::uint64_t bytes);
   static BodyFraming chunked();
 
-  /// Payload bytes that come next without framing between them; 0 when framing comes next, or nothing.
+  /// The payload bytes before the next framing. 0 if framing is next, or at the end.
   std::uint64_t payload_left() const { return payload_left_bytes_; }
   /// Takes framing from the front of `bytes`; returns how much. Stops where payload begins and at the end of the body.
   Result<std::size_t> consume(ByteView bytes);

@@ -21,7 +21,7 @@ class BodyReader final : public RequestBody {
  public:
   /// The body as HTTP frames it.
   BodyReader(Connection& connection, const MessageHead& head);
-  /// What the signature says of the payload; before the first read. Fails when the headers contradict it.
+  /// Sets the payload mode from the signature. Call before the first read. Fails if the headers contradict it.
   Result<> begin_payload(const Authenticated& authenticated, const Fields& headers);
 
   std::optional<std::uint64_t> length_bytes() const override { return length_bytes_; }

@@ -64,7 +64,7 @@ class Connection {
   /// read.
   boost::asio::awaitable<bool> write(ByteView first, ByteView second, bool more = false);
 
-  /// Each message starts with full patience.
+  /// Resets the progress timeouts for a new message.
   void renew_patience() {
     receiving_ = ProgressBudget(limits::kProgressPatience);
     receiving_when_short_ = ProgressBudget(limits::kPatienceWhenShort, limits::kBytesPerSecondMinWhenShort);

@@ -9,8 +9,8 @@
 
 namespace firn::gateway {
 
-/// An answer that begins before its result is known, for operations that may outlast a client's patience. As S3 has it:
-/// 200 and the XML declaration, white space from time to time, then the result, or an <Error> in spite of the 200.
+/// A response that starts before its result is known, for operations that may exceed a client's timeout. As in S3:
+/// status 200 and the XML declaration, periodic white space, then the result or an <Error>.
 ///
 /// Threads: the session's. Memory: one response head, and the document at the end.
 class EarlyAnswer {

@@ -27,7 +27,7 @@ class InputBuffer {
     if (begin_ == end_) begin_ = end_ = 0;
   }
 
-  /// Room after what is there, moving it to the front and growing first if there is none. Empty when full for good.
+  /// The free space after the buffered data. Compacts or grows the buffer if needed. Empty if full at its maximum size.
   MutableBytes room() {
     if (end_ == capacity_ && begin_ > 0) {
       std::memmove(bytes_.get(), bytes_.get() + begin_, size());

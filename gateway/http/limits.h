@@ -16,8 +16,8 @@ inline constexpr std::size_t kHeaderFieldsMax = 256;
 inline constexpr std::size_t kQueryParametersMax = 128;
 /// Holds nearly every head in one read, and is all that an idle connection keeps.
 inline constexpr std::size_t kInputInitialBytes = 8 * 1024;
-/// What a read past the payload it is meant for may bring along: the next chunk's header and little else, since those
-/// bytes are moved once more.
+/// How far a read may extend past its payload: the next chunk's header and little else, since these bytes need an extra
+/// copy.
 inline constexpr std::size_t kReadAheadBytes = 1024;
 /// One line of the chunked transfer coding, extensions included.
 inline constexpr std::size_t kTransferLineBytesMax = 256;
@@ -36,22 +36,23 @@ inline constexpr std::chrono::seconds kProgressPatience{30};
 /// them do for some five minutes.
 inline constexpr std::chrono::seconds kReaderPatience{300};
 inline constexpr std::uint64_t kProgressBytesPerSecondMin = 1024;
-/// What is asked of a sender instead while uploads wait for memory or documents run short of it: a silent one may hold
-/// 3 MiB. Less than the wait after which the others are told SlowDown; ten parts at once over a thin line are faster.
+/// Stricter limits on senders while upload or document memory is scarce: an idle sender may hold 3 MiB. The timeout is
+/// shorter than the wait after which other clients get SlowDown. Ten parallel parts on a slow link still exceed the
+/// rate.
 inline constexpr std::chrono::seconds kPatienceWhenShort{3};
 inline constexpr std::uint64_t kBytesPerSecondMinWhenShort = 4 * 1024;
 /// An upload that has waited so long for memory makes it short.
 inline constexpr std::chrono::seconds kMemoryWaitMax{1};
 /// How often deadlines are looked at: one timer per thread, none per connection.
 inline constexpr std::chrono::seconds kSweepInterval{1};
-/// How long a client is left without a byte while its operation may take long: half of the 30 s after which the SDK for
-/// Java gives up. What fails sooner still has a status of its own.
+/// The longest silence towards a client during a long operation: half the Java SDK's 30 s timeout. An earlier failure
+/// still gets its own HTTP status.
 inline constexpr std::chrono::seconds kSilenceMax{15};
 
 /// A client that takes a large body as fast as it is produced lets the thread's other sessions go on after so much.
 inline constexpr std::uint64_t kTurnBytes = 4 * 1024 * 1024;
-/// So does one whose body is in chunks, after so much that is not its payload: 750 signatures, some milliseconds. Of a
-/// body in chunks of 64 KiB that comes once in 48 MiB.
+/// A session that receives a chunked body yields after this much framing: 750 signatures, or a few milliseconds. With
+/// 64 KiB chunks that is once per 48 MiB.
 inline constexpr std::uint64_t kFramingTurnBytes = 64 * 1024;
 
 /// A body nobody read is read to its end when that little is left, which costs less than a new connection.

@@ -59,7 +59,7 @@ class Listener {
   void count_end();
   boost::asio::awaitable<void> serve(Transport::Socket socket);
   std::unique_ptr<Transport> make_transport(Transport::Socket socket);
-  /// Whether there is room for one more. Otherwise it has been told so.
+  /// Whether there is room for the connection. If not, the client has been sent an error.
   bool admit(Transport::Socket& socket);
   /// Ends the session that has waited longest for a signed request. False when none waits.
   bool make_room();

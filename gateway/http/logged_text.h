@@ -8,10 +8,10 @@
 
 namespace firn::gateway {
 
-/// Of what a client sent, a line of the log has this much: enough to tell one request from another.
+/// The most client input in a log line: enough to distinguish requests.
 inline constexpr std::size_t kLoggedBytesMax = 256;
 
-/// What a client sent, as the log may hold it: its beginning, in printable ASCII.
+/// Makes client input safe to log: truncated, and in printable ASCII.
 inline std::string logged(std::string_view sent) {
   std::string text;
   for (const char c : sent.substr(0, kLoggedBytesMax)) {

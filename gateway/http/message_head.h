@@ -11,8 +11,8 @@
 
 namespace firn::gateway {
 
-/// Finds the end of a request's head in bytes that arrive in pieces, and refuses what makes two servers disagree about
-/// where a message ends: a bare LF, a folded header line.
+/// Finds the end of a request's head incrementally. Rejects a bare LF and a folded header line, which could make two
+/// servers disagree about where a message ends.
 class HeadScanner {
  public:
   enum class State : std::uint8_t { incomplete, complete, malformed, too_large };
@@ -32,8 +32,8 @@ class HeadScanner {
 /// A request's line and headers, parsed by Beast and checked. Reused for every request of a connection.
 class MessageHead {
  public:
-  /// `head` is one whole head as HeadScanner found it. What it says of the body is unambiguous afterwards: at most one
-  /// Content-Length, or the chunked coding, never both.
+  /// `head` is one complete head from HeadScanner. On success the body's framing is unambiguous: at most one
+  /// Content-Length or chunked coding, never both.
   Result<> parse(std::string_view head);
 
   /// For a request whose head could not be read.

@@ -9,7 +9,7 @@
 
 namespace firn::gateway {
 
-/// What is counted per request, by operation.
+/// Request metrics by operation.
 ///
 /// Threads: any io thread. Memory: one row per operation name, made at its first request.
 class RequestMetrics {

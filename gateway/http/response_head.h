@@ -11,11 +11,11 @@
 
 namespace firn::gateway {
 
-/// Part of every 503. Without it newer AWS SDKs try again within 50 and then 100 ms, and give up before a cluster has
-/// put out the drives that failed.
+/// Sent with every 503. Without it, newer AWS SDKs retry within 50 and then 100 ms, and give up before the cluster has
+/// marked the failed drives out.
 inline constexpr std::string_view kRetryAfterField = "x-amz-retry-after: 1000\r\n";
 
-/// What the session adds to a Reply.
+/// The fields that the session adds to a Reply.
 struct ResponseFrame {
   std::string_view request_id;
   std::string_view host_id;  ///< x-amz-id-2.

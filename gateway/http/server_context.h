@@ -21,14 +21,14 @@ namespace firn::gateway {
 
 struct ConsolePort;
 
-/// What the session needs of S3. Two functions, so that tests can serve operations of their own.
+/// The session's interface to S3. Function pointers, so that tests can serve their own operations.
 struct S3Protocol {
   const Operation& (*route)(Verb, Scope, const Query&, const Fields&);
   Reply (*error_reply)(const Error&, const Request&);
 };
 
-/// What all threads and sessions of one server share. Outlives them. Constant but for what is atomic or counts, and for
-/// `store`, `security` and `mounts` until `serving` is set.
+/// State shared by all threads and sessions of a server, which it outlives. Constant except for atomics and counters,
+/// and for `store`, `security` and `mounts` until `serving` is set.
 struct ServerContext {
   Server::Options options;
   S3Protocol protocol;
@@ -53,7 +53,7 @@ struct ServerContext {
   /// When a thread's sweep last saw an upload that waits for memory.
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
   std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.
-  bool root_known = true;           ///< Before `serving`, too: whoever administrates is told what is waited for.
+  bool root_known = true;           ///< Also before `serving`, so that an administrator can see why startup waits.
   AdminHandler* startup = nullptr;
   std::atomic<const ConsolePort*> console{nullptr};  ///< Set once the console listens.
   MountTable mounts = MountTable(*this);

@@ -30,7 +30,7 @@ using SessionList = boost::intrusive::list<Session, boost::intrusive::base_hook<
 /// The sessions of one io thread; that thread's alone.
 struct Sessions {
   SessionList busy;     ///< At a signed request: none is ended to make room for a new connection.
-  SessionList waiting;  ///< For such a request, the longest first: the idle, the slow and strangers.
+  SessionList waiting;  ///< Awaiting a signed request, oldest first: idle, slow or unauthenticated clients.
 };
 
 /// One connection's requests, one after the other: head, signature, operation, answer.
@@ -45,7 +45,7 @@ class Session : public SessionHook {
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
-  /// Serves until the client leaves, misbehaves or is told to go. Never throws.
+  /// Serves until the client disconnects or misbehaves, or the server ends the session. Never throws.
   boost::asio::awaitable<void> run();
 
   /// Called by the thread's sweep: ends the connection if its peer is late, and answers early if we are.
@@ -66,7 +66,7 @@ class Session : public SessionHook {
   boost::asio::awaitable<bool> answer(HeadOutcome head);
   /// `begun` is the result of `begin_request`.
   boost::asio::awaitable<bool> respond(HeadOutcome head, Result<> begun);
-  /// What the request comes to; never fails.
+  /// Produces the reply to the request. Never fails.
   boost::asio::awaitable<Reply> reply_to_request(const Result<>& begun);
   boost::asio::awaitable<Reply> reply_from_mount();
   /// For the console's paths outside /api/.
@@ -86,8 +86,8 @@ class Session : public SessionHook {
   const Operation& routed();
   /// Authenticates the request, which may change its operation.
   Result<const Operation*> admit(const Operation& operation);
-  /// Who asks, and by which headers. The request's own until the signature was found right. A request without a
-  /// signature stays anonymous.
+  /// Determines the caller and the effective headers, which are the request's own until the signature is verified. An
+  /// unsigned request stays anonymous.
   Result<> authenticate();
   boost::asio::awaitable<Reply> reply_while_starting();
   Reply failure_reply(const Error& failure, bool unauthenticated = false);

@@ -45,7 +45,7 @@ class TlsContext {
   ContextPtr context_;
   TlsReloader reloader_;
   std::chrono::sys_seconds expires_;
-  std::optional<std::chrono::steady_clock::time_point> warned_;  // Of this certificate.
+  std::optional<std::chrono::steady_clock::time_point> warned_;  // The last warning about this certificate.
 };
 
 /// Over an established TCP connection; takes part of the ownership of `context` with it.

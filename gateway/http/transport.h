@@ -16,8 +16,7 @@
 
 namespace firn::gateway {
 
-/// What a read or write came to. Not a Result: would_block is ordinary, and an end or a failure ends the connection all
-/// the same.
+/// The outcome of a read or write. Not a Result: would_block is normal, and EOF and errors both end the connection.
 struct IoResult {
   enum class Status : std::uint8_t { moved, would_block, ended };
   Status status = Status::ended;
@@ -49,7 +48,7 @@ class Transport {
   virtual boost::asio::awaitable<IoResult> read(ReadInto into) = 0;
   /// After a write that would block: waits until it may not. False when the connection is gone.
   virtual boost::asio::awaitable<bool> wait_to_write() = 0;
-  /// Says that nothing more will be sent; reading goes on.
+  /// Shuts down the sending side. Reading continues.
   virtual void end_sending() = 0;
   /// Ends everything at once; operations under way fail.
   virtual void cut() = 0;

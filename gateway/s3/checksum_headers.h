@@ -46,7 +46,7 @@ Result<StatedChecksum> parse_checksum_value(ChecksumAlgorithm algorithm, std::st
 /// Raw Content-MD5, empty if there is none. Errc::invalid_digest.
 Result<std::string> stated_md5(const Request& request);
 
-/// What a body must turn out to be; `fallback` is kept when the client names no algorithm.
+/// The digests that the body must match. `fallback` is stored if the client names no algorithm.
 Result<objects::Integrity> stated_integrity(const Request& request, ChecksumAlgorithm fallback);
 
 /// base64, and "-N" for a composite checksum of N parts.

@@ -14,7 +14,7 @@ namespace firn::gateway {
 struct ReadConditions {
   std::optional<std::string_view> if_match, if_none_match;
   std::optional<UnixMs> if_modified_since, if_unmodified_since;
-  std::string_view prefix;  ///< Of a source's conditions: nothing is "not modified" then, all that fails is 412.
+  std::string_view prefix;  ///< Set for a source's conditions, which always fail with 412 instead of 304.
   bool empty() const;
 };
 
@@ -42,8 +42,8 @@ Result<> reject_conditions(const Request& request);
 Task<> check_current_object(const Request& request, BucketId bucket);
 /// The same against a version that was read already, for ACLs and tags.
 Result<> check_found_object(const Request& request, const metadata::Object& object);
-/// The tag a client states as a condition, as metadata::Conditions has it: without quotes, and empty only if there is
-/// no condition. One that is stated but empty becomes a tag that no object has.
+/// Converts a condition's ETag for metadata::Conditions: unquoted, and empty only if there is no condition. An empty
+/// header value becomes a tag that no object has.
 std::string condition_tag(std::optional<std::string_view> stated);
 
 /// Whether an If-Match or If-None-Match value ("*", one tag or a list, quoted or not) names this entity tag.

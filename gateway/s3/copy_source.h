@@ -40,8 +40,8 @@ objects::CopySource checked_source(const Request& request, BucketId bucket, cons
 /// Adds x-amz-copy-source-version-id.
 void add_source_version(Reply& reply, const SourceName& source, const CopiedVersion& copied);
 
-/// What a copy or rename that failed is answered: where it is the source that is missing, NoSuchBucket and NoSuchKey
-/// name that, and not the request's own object.
+/// The error reply of a copy or rename. If the source is missing, NoSuchBucket and NoSuchKey name it instead of the
+/// destination.
 Task<Reply> copy_failure(const Request& request, Error failure, SourceName source);
 
 /// x-amz-rename-source: "key" of the same bucket, or "/key" or "/bucket/key" as clients that know paths only write it.

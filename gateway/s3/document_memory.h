@@ -14,7 +14,7 @@ class DocumentMemory {
   /// Eight of the largest, or hundreds that each delete a thousand objects.
   static constexpr std::size_t kBytesMax = std::size_t{64} << 20;
 
-  /// What one document takes, given back when it ends. The memory must outlive it.
+  /// One document's reservation, released on destruction. The DocumentMemory must outlive it.
   class Share {
    public:
     explicit Share(DocumentMemory& memory) : memory_(&memory) {}

@@ -16,7 +16,7 @@ struct S3ErrorRow;
 /// X-Minio-Error-Code. Well-formed whatever bytes the request has.
 Reply error_reply(const Error& failure, const Request& request);
 
-/// The same with these elements, in place of those that the request itself knows.
+/// The same, with `elements` instead of the elements derived from the request.
 Reply error_reply(const Error& failure, const Request& request, std::span<const ErrorElement> elements);
 /// The same for an answer of S3's that no Errc stands for.
 Reply error_reply(const S3ErrorRow& row, const Request& request, std::span<const ErrorElement> elements);

@@ -8,11 +8,11 @@
 
 namespace firn::gateway {
 
-/// What `encoding-type=url` does to keys, prefixes and markers: all but A-Z a-z 0-9 - . _ ~ * / becomes %XX. A space is
-/// %20: some clients decode '+' and some do not, all decode %20.
+/// Applies `encoding-type=url` to a key, prefix or marker: every byte except A-Z a-z 0-9 - . _ ~ * / becomes %XX. A
+/// space becomes %20, because only some clients decode '+'.
 std::string url_encode_listing(std::string_view text);
 
-/// What all bucket listings have in common.
+/// The parameters common to all bucket listings.
 struct ListParameters {
   std::string prefix, delimiter;
   std::uint32_t max_keys = 0;

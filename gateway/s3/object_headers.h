@@ -13,9 +13,9 @@ namespace firn::gateway {
 /// Sum of names (without "x-amz-meta-") and values: S3's limit.
 inline constexpr std::size_t kUserMetadataBytesMax = 2 * 1024;
 
-/// What a write says of its object besides the bytes: Content-* and caching headers, x-amz-meta-*, storage class,
-/// redirect, x-amz-tagging, object lock. Errc::metadata_too_large, invalid_storage_class, invalid_tag,
-/// invalid_argument, access_denied.
+/// Parses a write's object attributes: Content-* and caching headers, x-amz-meta-*, storage class, redirect,
+/// x-amz-tagging, object lock. Errc::metadata_too_large, invalid_storage_class, invalid_tag, invalid_argument,
+/// access_denied.
 Result<metadata::Attributes> request_attributes(const Request& request);
 
 /// STANDARD when empty, as S3 shows it in listings, and for the archives that earlier versions took.

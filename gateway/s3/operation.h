@@ -7,10 +7,10 @@
 
 namespace firn::gateway {
 
-/// What part of the name space an operation addresses.
+/// The level of the namespace that an operation addresses.
 enum class Scope : std::uint8_t { service, bucket, object };
 
-/// What the session does with the request's body before and while the handler runs.
+/// How the session treats the request body before and while the handler runs.
 enum class Body : std::uint8_t {
   none,      ///< The handler reads nothing; the session drains or closes.
   document,  ///< Small XML, read by the handler with `read_document` under its limit.
@@ -41,7 +41,7 @@ enum class Fallback : std::uint8_t {
   versions,        ///< The document may name only versions, which have their own action.
 };
 
-/// Who can use an Allow.
+/// The callers to which an Allow can apply.
 enum class Callers : std::uint8_t {
   all,
   owner,      ///< The account that owns the bucket.

@@ -6,20 +6,20 @@
 
 namespace firn::gateway {
 
-/// Every operation S3 has, in the order of docs/s3-compatibility.md. Those Firn does not offer answer NotImplemented.
+/// All S3 operations, in the order of docs/s3-compatibility.md. Unsupported ones return NotImplemented.
 std::span<const Operation> operations();
 
 /// Whether it responds with NotImplemented.
 bool is_absent(const Operation& operation);
-/// Reads or deletes a setting that no bucket has: answered as S3 does where there is none.
+/// Whether it reads or deletes a setting that no bucket can have. The response is S3's for an unset setting.
 bool is_of_unset_setting(const Operation& operation);
 /// Whether the row's handler does more than that, or answer NotImplemented.
 bool is_implemented(const Operation& operation);
 
-/// What a request gets that no row of the table names.
+/// The fallbacks for requests that match no row of the table.
 const Operation& not_implemented_operation();
 const Operation& method_not_allowed_operation();
-/// What every OPTIONS gets.
+/// Handles every OPTIONS request.
 const Operation& preflight_operation();
 
 }  // namespace firn::gateway

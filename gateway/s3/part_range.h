@@ -9,10 +9,10 @@
 
 namespace firn::gateway {
 
-/// What ?partNumber=N of GET and HEAD asks for.
+/// The part that ?partNumber=N selects in a GET or HEAD.
 struct PartRange {
   std::optional<std::uint32_t> number;       ///< Missing when the request names no part.
-  std::optional<ByteRange> range;            ///< Of the object's bytes.
+  std::optional<ByteRange> range;            ///< Its byte range in the object.
   const metadata::PartInfo* info = nullptr;  ///< Null for an object that was not made of parts.
 };
 

@@ -9,8 +9,8 @@
 
 namespace firn::gateway {
 
-/// What a Range header asks of an object, as S3 takes it: a header that is not one valid `bytes=` range (another unit,
-/// several ranges, nonsense) is ignored, a valid one that lies past the end is Errc::invalid_range.
+/// Resolves a Range header as S3 does. Anything but one valid `bytes=` range (another unit, several ranges, bad syntax)
+/// is ignored. A valid range past the end is Errc::invalid_range.
 Result<std::optional<ByteRange>> resolve_range(std::string_view header, std::uint64_t size_bytes);
 
 /// Whether its last byte lies before its first. S3 ignores such a header, and MinIO rejects it.

@@ -64,8 +64,8 @@ class RequestBody {
   virtual ~RequestBody() = default;
   /// Decoded length; every S3 client states it. Missing for a body without Content-Length: MissingContentLength.
   virtual std::optional<std::uint64_t> length_bytes() const = 0;
-  /// Returns when the first bytes are there. Whoever takes much memory for the payload does it after this and before
-  /// the first `read`: those in between count as waiting for it, and slow clients that hold some are cut.
+  /// Returns when the first bytes arrive. Reserve large payload memory between this call and the first `read`. Requests
+  /// in that interval count as waiting for memory, so slow clients that hold some are disconnected.
   virtual Task<> await_first_bytes() = 0;
   /// Reads straight into `into`; returns the count, 0 at the end. At the end everything the signature promised has been
   /// checked: chunk signatures, x-amz-content-sha256, the trailer's signature and form, the decoded length. Sends
@@ -137,7 +137,7 @@ struct Reply {
   std::string content;  ///< Sent when `stream` is null. For HEAD: leave empty and set `head_length`.
   std::unique_ptr<ReplyBody> stream;
   std::optional<std::uint64_t> head_length;      ///< Content-Length of a HEAD answer.
-  std::shared_ptr<const void> reservation = {};  ///< Of the memory for `content`.
+  std::shared_ptr<const void> reservation = {};  ///< Accounts for the memory of `content`.
   void add(std::string name, std::string value) { headers.emplace_back(std::move(name), std::move(value)); }
 };
 

@@ -48,7 +48,7 @@ class RequestAccess final : public Access {
   /// Repeats the decisions on that key that depended on its object.
   Result<> recheck(std::string_view bucket, std::string_view key, const metadata::Object& object);
   bool depends_on_object(std::string_view bucket, std::string_view key) const;
-  /// For a request on many keys, once none of those so far will be checked again.
+  /// For multi-key requests: call once the keys so far need no recheck.
   void forget_objects() { rechecks_.clear(); }
   /// As `check_policies`, and recorded for the audit log.
   Result<> require_by_policies(const Need& need);

@@ -9,7 +9,7 @@
 
 namespace firn::gateway {
 
-/// What a client sent as XML, and the memory it counts for.
+/// A client's XML body, with its memory reservation.
 struct Document {
   DocumentMemory::Share memory;
   std::string text;

@@ -16,7 +16,7 @@ struct S3ErrorRow {
   std::string_view message;
 };
 
-/// One row per Errc, in Errc order. What is our own trouble is said in S3's words for "try again" or "it is us".
+/// One row per Errc, in Errc order. Server-side failures map to S3's retryable or internal errors.
 inline constexpr auto kS3Errors = std::to_array<S3ErrorRow>({
     {Errc::internal, 500, "InternalError", "We encountered an internal error. Please try again."},
     {Errc::io_error, 500, "InternalError", "We encountered an internal error. Please try again."},

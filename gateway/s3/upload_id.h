@@ -8,7 +8,7 @@
 
 namespace firn::gateway {
 
-/// The upload a request is about. What no upload of ours could be called does not exist: Errc::no_such_upload.
+/// The request's upload id. A malformed id is Errc::no_such_upload.
 Result<Uuid> upload_id(const Request& request);
 
 /// 1..10,000. Errc::invalid_argument.

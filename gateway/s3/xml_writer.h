@@ -7,14 +7,14 @@
 namespace firn::gateway {
 
 inline constexpr std::string_view kS3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
-/// What every document begins with.
+/// The start of every document.
 inline constexpr std::string_view kXmlDeclaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 
 /// Appends `text` with what XML gives a meaning escaped; control characters become character references, as in S3's
 /// listings, and bytes that are no UTF-8 become U+FFFD.
 void append_xml_escaped(std::string& out, std::string_view text);
 
-/// `text` with U+FFFD in the place of all that XML 1.0 can't hold, not even as a reference: for what must be readable
+/// Replaces everything that XML 1.0 cannot represent, even as a reference, with U+FFFD. For text that must parse
 /// whatever the client sent, and need not be exact.
 std::string legible_in_xml(std::string_view text);
 

@@ -10,11 +10,12 @@
 
 namespace firn::metadata {
 
-/// What a group has to take over so that it fits the others, when each has lost something else: groups/agree.h.
+/// The state that a group adopts to be consistent with the others after each has lost different changes
+/// (groups/agree.h).
 struct Agreement {
   std::optional<MapRecord> map;   ///< The cluster's, in place of the group's.
   std::uint64_t next_bucket = 0;  ///< No bucket is made with a lower number.
-  std::vector<Bucket> buckets;    ///< What they are called from now on. Of other groups' buckets it is the name alone.
+  std::vector<Bucket> buckets;    ///< With their new names. For other groups' buckets, only the name is stored.
 };
 
 Result<> settle(KeyValues& state, Progress& progress, const Agreement& agreement);

@@ -19,7 +19,7 @@ struct SweepState {
   bool more = false;
 };
 
-/// What a command answers its proposer.
+/// The result that a command returns to its proposer.
 using AnswerValue = std::variant<Unit, Bucket, Committed, std::vector<Deleted>, Upload, Part, Completed, LeaseId,
                                  SweepState, TypedResponse>;
 using Answer = Result<AnswerValue>;
@@ -27,7 +27,7 @@ using Answer = Result<AnswerValue>;
 /// How a command came out.
 struct Outcome {
   Answer answer;
-  std::optional<Bucket> created, removed;  ///< For those who keep a table of buckets.
+  std::optional<Bucket> created, removed;  ///< For updating in-memory bucket tables.
   std::vector<Bucket> changed;             ///< Each replaces the row of its name in that table.
   std::optional<MapRecord> map;            ///< The cluster map, when it was changed.
 };
@@ -41,9 +41,9 @@ class Applier {
   /// `known_level`.
   static Result<Applier> open(const Reader& state, GroupId group = {}, std::uint32_t known_level = kFeatureLevel);
 
-  /// Decides the entry at `index`, which must follow the last one; `changes` is empty and lies over the state, and
-  /// holds what is to be written, the progress row included. An error, unlike a refusal in the outcome, says that the
-  /// state can't be read or the command is not known: nothing may be applied any more.
+  /// Applies the entry at `index`, which must follow the previous one. `changes`, an empty overlay on the state,
+  /// receives the writes, including the progress row. An error, unlike a rejection in the outcome, means that the state
+  /// is unreadable or the command unknown. No further entry may then be applied.
   Result<Outcome> apply(std::uint64_t index, const LogEntry& entry, Transaction& changes);
   /// A command alone.
   Result<Outcome> apply(std::uint64_t index, std::string_view command, Transaction& changes) {

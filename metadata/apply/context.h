@@ -10,13 +10,13 @@
 
 namespace firn::metadata {
 
-/// What every operation decides with.
+/// The state that every operation is applied with.
 struct Context {
   Transaction& state;
   Progress& progress;
   Sets& sets;
   Outcome& outcome;
-  VersionOrder order;  ///< Of this command.
+  VersionOrder order;  ///< This command's position.
   UnixMs now_ms = 0;   ///< Never lower than the previous command's, unless this one resets the time.
   /// The proposer's clock. Locks and expiry go by it, so that one wrong clock does not affect later commands.
   UnixMs command_ms = 0;
@@ -31,7 +31,7 @@ Answer apply(Context& context, AssignBucket&& assign);
 Answer apply(Context& context, ForgetBucket&& forget);
 /// Errc::no_such_bucket.
 Result<> expect_bucket(const Context& context, BucketId bucket);
-/// What a command adds to a bucket's usage; negative where it takes away.
+/// A command's change to a bucket's usage. May be negative.
 struct UsageChange {
   std::int64_t objects = 0, bytes = 0, uploads = 0;
   std::int64_t noncurrent_versions = 0, noncurrent_bytes = 0, delete_markers = 0;

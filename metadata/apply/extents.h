@@ -6,7 +6,8 @@
 
 namespace firn::metadata {
 
-/// Who holds extents and inline bodies: an object version or a part, named by the order of the command that made it.
+/// A reference to extents and inline bodies: an object version or a part, identified by the order of the command that
+/// created it.
 struct Holder {
   keys::HolderKind kind;
   VersionOrder order;
@@ -21,7 +22,8 @@ Result<std::vector<Slice>> take_body(Context& context, BodyRef&& body, std::uint
 /// in between.
 Result<> hold(Context& context, const Holder& holder, const std::vector<Slice>& slices);
 
-/// Takes `holder` from every extent of `slices`. One that has no other goes to the freed queue, an inline body goes.
+/// Drops the reference `holder` from every extent of `slices`. An unreferenced extent enters the free queue, and an
+/// unreferenced inline body is deleted.
 Result<> release(Context& context, const Holder& holder, const std::vector<Slice>& slices);
 
 /// The same for the parts of one upload, in this order. Where many share extents, who else holds one is looked up once.
@@ -36,7 +38,7 @@ Result<> add_missing(Context& context, const ExtentId& extent, std::uint32_t sha
 /// Takes shards from it; the row goes when none is left. Errc::stale_epoch when the set has another epoch than that.
 Result<> take_missing(Context& context, const GoodShards& good);
 
-/// What any holder row of the extent says of it; nothing when it has no holder.
+/// Any one reference row of the extent. Nothing if it is unreferenced.
 Result<std::optional<HolderRow>> find_held(const Reader& state, const ExtentId& extent);
 
 }  // namespace firn::metadata

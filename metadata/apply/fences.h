@@ -21,7 +21,7 @@ class Fences {
  private:
   struct Fence {
     std::uint64_t start = 0;
-    std::uint64_t below = 0;  ///< Of that start. Earlier starts are refused altogether.
+    std::uint64_t below = 0;  ///< A sequence number within `start`. All proposals of earlier starts are rejected.
   };
   std::map<std::uint64_t, Fence> by_member_;
 };

@@ -10,19 +10,19 @@
 
 namespace firn::metadata {
 
-/// What is given out within the part of the past that was lost is less than this.
+/// The size of a counter bump. It exceeds the number of values that the lost changes can have issued.
 inline constexpr std::uint64_t kLeap = 1ULL << 32;
 
-/// For a state whose last changes are lost, though others may have seen them: drives hold records of what it does not
-/// know, and epochs it has not reached. Nothing that was given out in that time is given out again, and whoever writes
-/// under a lease of before is to ask for another. Leaps from one state at two times lead to different numbers.
-/// Each bucket that this site writes begins a term of the kind `restore` (sites.h).
+/// Bumps the counters and epochs of a state that has lost its latest changes, after a restore or forced recovery.
+/// Drives may hold records and epochs from those changes. No value that they issued is reused, and writers with a stale
+/// lease must get a new one. Bumping the same state at different times gives different numbers. Each bucket that this
+/// site writes begins a term of the kind `restore` (sites.h).
 Result<> leap(Transaction& state, Progress& progress, UnixMs now);
 
-/// What the entry carries that makes all who apply it leap.
+/// The payload of the log entry that makes every replica call `leap`.
 struct Leap {
-  UnixMs now = 0;                      ///< The clock of whoever writes it.
-  std::optional<Agreement> agreement;  ///< Settled before the leap, where the cluster has several groups.
+  UnixMs now = 0;                      ///< The writer's clock.
+  std::optional<Agreement> agreement;  ///< Applied before the bump, if there are several groups.
 };
 std::string encode_leap(const Leap& leap);
 /// Errc::corrupt.

@@ -5,7 +5,7 @@
 
 namespace firn::metadata {
 
-/// Whose proposal an entry was. Member 0: that of a log whose proposals can't come twice.
+/// Identifies an entry's proposal. Member 0 is for logs that cannot duplicate proposals.
 struct Origin {
   std::uint64_t member = 0;
   std::uint64_t start = 0;  ///< Which start of the member's process.
@@ -13,17 +13,17 @@ struct Origin {
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 
-/// What an entry of the log is to the state.
+/// A log entry as the state machine sees it.
 struct LogEntry {
   enum class Kind : std::uint8_t {
     nothing = 0,  ///< The log's own affair.
     command = 1,
-    fence = 2,  ///< Commands of the origin's member that come later and were proposed before `origin` are refused.
-    leap = 3,   ///< What may have come after the entry before it is lost: leap.h.
+    fence = 2,  ///< Rejects later commands that the origin's member proposed before `origin`.
+    leap = 3,   ///< An epoch bump: any entries that followed the previous one were lost (leap.h).
   };
   Kind kind = Kind::command;
   Origin origin;
-  std::string_view command;  ///< Of a leap: what leap.h encodes.
+  std::string_view command;  ///< For Kind::leap, the output of `encode_leap`.
 };
 
 }  // namespace firn::metadata

@@ -8,7 +8,7 @@
 
 namespace firn::metadata {
 
-/// What apply needs of the recorded cluster map for every commit, kept decoded.
+/// The parts of the stored cluster map that every commit needs, kept decoded.
 class Sets {
  public:
   static Result<Sets> load(const Reader& state);
@@ -28,7 +28,7 @@ class Sets {
   std::map<SetId, Now> sets_;
 };
 
-/// Who holds the shards of `set` by this map; nothing when it names a drive that the map has not.
+/// The drives of the shards of `set` in this map. Nothing if the set names an unknown drive.
 std::optional<SetHistory> holders_of(const MapRecord& map, const SetRecord& set);
 
 }  // namespace firn::metadata

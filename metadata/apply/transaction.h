@@ -9,7 +9,7 @@
 
 namespace firn::metadata {
 
-/// What one command changes, laid over the state it reads. Nothing reaches the state until somebody writes `changes`.
+/// One command's writes, as an overlay on the state. The state is unchanged until the caller writes `changes`.
 ///
 /// Threads: one. `base` must outlive it and stay as it is meanwhile.
 class Transaction final : public KeyValues {

@@ -22,13 +22,13 @@ struct DeleteBucket {
   std::string name;
   BucketId id = {};  ///< That one alone; 0: whichever has the name.
 };
-/// Of group 0: the name is that of a bucket of another group.
+/// Group 0 only: assigns the name to a bucket of another group.
 struct AssignBucket {
   std::string name, location;
   GroupId group;
   BucketId instead_of;  ///< The bucket that has the name and never will be; 0: none has it.
 };
-/// Of group 0: the bucket is gone, and so is its name.
+/// Group 0 only: releases the name of a deleted bucket.
 struct ForgetBucket {
   std::string name;
   BucketId id;
@@ -73,7 +73,7 @@ struct DropFreed {
   std::vector<std::uint64_t> sequences;
   std::uint64_t map_version = 0;  ///< 0: whichever is recorded.
 };
-/// Of each extent only its id and `missing` count.
+/// Only each extent's id and `missing` are used.
 struct MarkMissing {
   std::vector<DegradedExtent> extents;
 };

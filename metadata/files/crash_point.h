@@ -5,8 +5,7 @@
 
 namespace firn::metadata {
 
-/// Named moments at which tests end the process, to see what the next start makes of what is on the drives. Without a
-/// hook a point costs one load.
+/// Named points at which tests kill the process to test recovery. Without a hook, a point costs one load.
 using CrashHook = std::function<void(const char* point)>;
 
 /// Set before any thread of the node runs, and never changed while one does.

@@ -13,8 +13,7 @@
 
 namespace firn::metadata {
 
-/// An open file or directory of the operating system. What may take a drive that hangs fails with Errc::io_error after
-/// a while (kDrivePatience).
+/// An open file or directory. Calls that can hang on a drive fail with Errc::io_error after kDrivePatience.
 ///
 /// Threads: any; reads and writes name their place.
 class PosixFile {
@@ -42,7 +41,7 @@ class PosixFile {
   /// Extends the file to `bytes` with allocated blocks. Writes zeros where the file system has no fallocate.
   Result<> allocate(std::uint64_t bytes);
   Result<std::uint64_t> size() const;
-  /// Takes the lock of the whole file, or answers Errc::already_exists when another process has it.
+  /// Locks the entire file. Errc::already_exists if another process holds the lock.
   Result<> lock();
   void close();
 
@@ -59,21 +58,21 @@ Result<> on_drive(const std::filesystem::path& path, std::function<Result<>()> c
 inline constexpr std::chrono::seconds kStallPatience{300};
 
 struct CopiesOptions {
-  std::size_t enough = 1;  ///< So many must have succeeded before the others are given up.
+  std::size_t enough = 1;  ///< This many calls must succeed before the others can be abandoned.
   /// Whether the call at this index has a whole copy: others don't count.
   std::function<bool(std::size_t)> is_whole = [](std::size_t) { return true; };
   std::chrono::milliseconds patience = kDrivePatience;  ///< With the others, from then on.
   std::chrono::seconds stall = kStallPatience;          ///< With all.
 };
-/// Makes the same call to each copy of something at once. Those that don't return in time fail with Errc::io_error, and
-/// go on alone: each call must own all that it touches.
+/// Runs one call per copy concurrently. A call that times out fails with Errc::io_error but keeps running, so each must
+/// own everything that it uses.
 std::vector<Result<>> on_copies(const std::vector<std::function<Result<>()>>& calls, const CopiesOptions& options = {});
 
 /// Makes names added to or taken from a directory durable.
 Result<> sync_directory(const std::filesystem::path& directory);
-/// Makes `directory` and what leads to it, and their names durable.
+/// Durably creates `directory` and its parents.
 Result<> make_directories(const std::filesystem::path& directory);
-/// Errc::insufficient_storage for a full drive, io_error for all else; the detail names what was done to what.
+/// Errc::insufficient_storage for a full drive, otherwise io_error. The detail names the operation and its target.
 Error system_error(int code, const std::string& doing);
 
 }  // namespace firn::metadata

@@ -13,15 +13,16 @@
 
 namespace firn::metadata {
 
-/// Space kept on drives so that log and state can go on when they are full: a preallocated file on each, given up when
-/// a write finds no space, and taken again when there is some. It starts small and grows with the log and the state.
+/// Reserved space that lets log and state continue on a full drive. Each drive has a preallocated file, which is
+/// released when a write runs out of space and reallocated when space is free. It starts small and grows with log and
+/// state.
 ///
 /// Threads: any.
 class Reserve {
  public:
   explicit Reserve(std::uint64_t bytes_max);
 
-  /// Keeps the reserve of this drive from now on. One that can't be taken now is as good as given up.
+  /// Starts maintaining this drive's reserve. If it cannot be allocated now, it counts as released.
   void watch(DriveIndex drive, const std::filesystem::path& directory);
   void forget(DriveIndex drive);
 
@@ -34,9 +35,9 @@ class Reserve {
 
   /// Gives up the drive's reserve, or else another one on its file system. Whether that made space.
   bool release(DriveIndex drive);
-  /// Takes given up reserves again where there is space.
+  /// Reallocates released reserves where there is space.
   void refill();
-  /// Some reserve is given up: what adds data must be refused.
+  /// Whether any reserve is released. Commands that add data must then be rejected.
   bool short_of_space() const { return given_up_.load(std::memory_order_acquire) != 0; }
   /// How often `short_of_space` has become true.
   std::uint64_t shortages() const { return shortages_.load(); }

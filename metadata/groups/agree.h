@@ -10,18 +10,18 @@
 
 namespace firn::metadata {
 
-/// What the groups of a cluster say of each other, each from another moment: when one is forced to go on without its
-/// last changes (decision 0013).
+/// A group's view of the state that groups share. After a forced recovery, each group's view may be from a different
+/// point in time (decision 0013).
 struct GroupMoment {
   std::optional<MapRecord> map;
   std::uint64_t next_bucket = 0;
-  std::vector<Bucket> buckets;  ///< Of group 0 also the names of other groups' buckets.
+  std::vector<Bucket> buckets;  ///< In group 0, includes the names of other groups' buckets.
 };
 Result<GroupMoment> read_moment(const Reader& state);
 
-/// What each takes over, so that they are those of one cluster: all have the newest map, every bucket has a name that
-/// no other one has, and no bucket of before can be made again. Of several that were called alike the newest keeps the
-/// name: the others had been deleted before it was made.
+/// The changes that make the groups consistent: all have the newest map, bucket names are unique, and no earlier bucket
+/// can be recreated. Among buckets with the same name the newest keeps it, since the others were deleted before it was
+/// created.
 struct Agreed {
   std::vector<Agreement> groups;
   std::vector<Node::RenamedBucket> renamed;

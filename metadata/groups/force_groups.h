@@ -6,10 +6,9 @@
 
 namespace firn::metadata {
 
-/// Node::force_membership where there are several groups. `options` are those of all; its transport is not looked at.
-/// Forces each, reads what they have come to, and has them agree (agree.h) in the entry that each begins anew with. Log
-/// set 0 says meanwhile that nobody may start: one that was cut short is done again from the beginning, which harms
-/// nothing.
+/// Node::force_membership for several groups. `options` covers all groups, and its transport is unused. Forces each
+/// group, reads the resulting states, and reconciles them (agree.h) in each group's first new entry. Log set 0 blocks
+/// startup meanwhile. An interrupted run can safely be repeated from the beginning.
 Result<std::vector<Node::RenamedBucket>> force_groups(Runtime& runtime, const Node::ClusterOptions& options);
 
 }  // namespace firn::metadata

@@ -9,13 +9,13 @@
 
 namespace firn::metadata {
 
-/// Which cluster map counts on a node that has several groups: the newest that all of them have. A group that has a
-/// newer one already refuses what that one refuses; one that has not would still take it.
+/// Tracks the effective cluster map on a node with several groups: the newest map that all groups have. A group with a
+/// newer map already enforces it, but the others do not yet.
 ///
 /// Threads: any.
 class GroupMap {
  public:
-  /// `changed` is told of each map that comes to count, one after another, and must return at once.
+  /// `changed` is called serially with each new effective map, and must not block.
   GroupMap(std::uint16_t groups, std::function<void(const MapRecord&)> changed);
 
   /// The group has this map now.
@@ -27,8 +27,8 @@ class GroupMap {
   const std::size_t groups_;
   const std::function<void(const MapRecord&)> changed_;
   mutable std::mutex mutex_;            ///< Guards what follows, and is held while `changed_` is called.
-  std::map<GroupId, MapRecord> known_;  ///< Of each group that has one.
-  std::uint64_t counting_ = 0;          ///< The version that was told last.
+  std::map<GroupId, MapRecord> known_;  ///< The map of each group that has one.
+  std::uint64_t counting_ = 0;          ///< The version last passed to `changed`.
 };
 
 }  // namespace firn::metadata

@@ -10,8 +10,8 @@
 
 namespace firn::metadata {
 
-/// One transport for all metadata groups of a node. What belongs to group 0 goes as it is; messages of the others, and
-/// the names of their snapshots, begin with their group (docs/formats/metadata-protocol.md).
+/// Multiplexes all metadata groups of a node over one transport. Group 0's traffic is unchanged. Other groups' messages
+/// and snapshot names have a group prefix (docs/formats/metadata-protocol.md).
 ///
 /// Threads: any. A node's groups end together: the first that detaches ends the messages of all.
 class GroupTransport final : public RaftEndpoint {

@@ -10,8 +10,8 @@
 
 namespace firn::metadata {
 
-/// The metadata tier of a node whose cluster has several groups: a ClusterNode for each, in a folder of its own on the
-/// same drives, and a client that knows which has what. Who leads group 0 leads the cluster.
+/// A node's metadata tier in a cluster with several groups: one ClusterNode per group, each in its own directory on the
+/// same drives, and a routing client. The leader of group 0 is the cluster's leader.
 ///
 /// Threads, durability: as ClusterNode's, for each group. Memory: `block_cache_bytes` is shared out among them.
 class GroupsNode final : public Node {
@@ -35,12 +35,12 @@ class GroupsNode final : public Node {
   NodeId leader() const override { return first().leader(); }
   std::uint64_t history() const override { return first().history(); }
   std::vector<Member> members() const override { return first().members(); }
-  /// Of group 0; the others' are asked by themselves.
+  /// Affects only group 0. Call the other groups directly.
   Task<> change_members(MemberChange change, NodeId node) override { return first().change_members(change, node); }
-  /// Of all groups.
+  /// Affects all groups.
   Task<> transfer_leadership(NodeId to) override;
 
-  /// Group 0's last: what it says holds for all.
+  /// Raises group 0 last, so its level holds for all groups.
   Task<> raise_level_to(std::uint32_t most) override;
 
   Task<> backup(std::filesystem::path file) override;  ///< group_backup.cpp

@@ -7,17 +7,17 @@
 
 namespace firn::metadata {
 
-/// What a group takes for a drive of its own: the drive itself for group 0, a folder in its `meta` for the others.
+/// A group's root directory on a drive: the drive itself for group 0, and a subdirectory of `meta` for the others.
 std::filesystem::path group_directory(const std::filesystem::path& drive, GroupId group);
 
-/// What the node of a group is told, where all together are told `all`. Its transport is still that of all.
+/// Derives one group's options from `all`. The transport is still the shared one.
 Node::ClusterOptions options_of_group(const Node::ClusterOptions& all, GroupId group);
 
 /// Errc::invalid_argument while force_groups is not done with these drives.
 Result<> check_not_forcing(const std::vector<Node::Drive>& drives);
 
-/// That drives which have metadata have it of just so many groups. What a first start that was cut short left behind is
-/// removed: group 0 is made last, so that where it is, all are. Errc::invalid_argument.
+/// Checks that drives with metadata have exactly `groups` groups, and removes the leftovers of an interrupted first
+/// start. Group 0 is created last, so its presence implies the others. Errc::invalid_argument.
 Result<> settle_groups(const std::vector<Node::Drive>& drives, std::uint16_t groups);
 
 }  // namespace firn::metadata

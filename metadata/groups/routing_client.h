@@ -12,7 +12,7 @@ struct CreateReplica;
 /// The client of a cluster with several metadata groups (decision 0015): asks the group whose bucket, extent or lease
 /// it is, group 0 about names and configuration, and puts together what all have.
 ///
-/// A change of the cluster map returns when every group has it; so does reading it, which tells those that lack it.
+/// Changing the cluster map returns once every group has it. So does reading it, which updates groups that are behind.
 class RoutingClient final : public Client {
  public:
   /// By group; they must outlive it.

@@ -16,7 +16,7 @@ class DriveLog : public ReplicatedLog {
   virtual void start(Sink sink) = 0;
   /// A stop is near: what waits for others is not waited for any longer than it must.
   virtual void expect_stop() {}
-  /// Ends its threads. What waits fails with Errc::cancelled.
+  /// Stops the log's threads. Pending requests fail with Errc::cancelled.
   virtual void stop() = 0;
 
   /// Drives that hold it.

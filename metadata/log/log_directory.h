@@ -12,18 +12,18 @@ namespace firn::metadata {
 
 /// One member's log files, by slot number: the only door of the log to a drive.
 ///
-/// Threads: calls for different slots from any thread; calls for one slot one after another.
-/// Durability: what `write` returned for survives power loss once a `sync` begun after that returns.
+/// Threads: any, but calls for one slot must be serial. Durability: a completed `write` survives power loss once a
+/// `sync` that started after it returns.
 class LogDirectory {
  public:
   virtual ~LogDirectory() = default;
   virtual Result<std::vector<std::uint32_t>> list() = 0;
-  /// A file of that many zeros, preallocated and written, itself and its name durable. Replaces what is there.
-  /// Errc::insufficient_storage when the drive is full.
+  /// Durably creates a preallocated, zero-filled file, replacing any existing one. Errc::insufficient_storage if the
+  /// drive is full.
   virtual Result<> create(std::uint32_t slot, std::uint64_t file_bytes) = 0;
   virtual Result<std::uint64_t> size(std::uint32_t slot) = 0;
   virtual Result<> remove(std::uint32_t slot) = 0;
-  /// Offsets, lengths and memory are whole pages, within the file.
+  /// Offsets, lengths and memory must be page-aligned, and the range must be within the file.
   virtual Result<> write(std::uint32_t slot, std::uint64_t offset_bytes, ByteView pages) = 0;
   virtual Result<> sync(std::uint32_t slot) = 0;
   virtual Result<> read(std::uint32_t slot, std::uint64_t offset_bytes, MutableBytes pages) = 0;

@@ -44,7 +44,7 @@ struct BatchHeader {
 };
 static_assert(sizeof(BatchHeader) == 64 && std::has_unique_object_representations_v<BatchHeader>);
 
-/// What a log file is used for.
+/// Identifies the current use of a log file.
 struct LogFile {
   std::uint64_t file_bytes = 0;
   std::uint64_t sequence = 0;
@@ -74,7 +74,7 @@ struct Batch {
   BatchPlace place;
   std::vector<std::string_view> entries;
 };
-/// Errc::unsupported_version when it is whole but of another version.
+/// Errc::unsupported_version if the batch is intact but has another format version.
 Result<std::optional<Batch>> read_batch(ByteView pages, std::uint64_t nonce);
 
 }  // namespace firn::metadata

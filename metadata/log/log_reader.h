@@ -17,12 +17,12 @@ class LogReader {
   LogReader(std::vector<LogDirectory*> members, std::uint32_t slot, const LogFile& file);
 
   struct Found {
-    ByteView pages;  ///< Of the whole batch; lives until the next call.
+    ByteView pages;  ///< The entire batch. Valid until the next call.
     Batch batch;
     std::vector<std::size_t> unsound;  ///< Members, by position, that were asked and have no sound copy.
   };
-  /// The batch at `position`, which must begin at `index` or later; nothing when no member has a sound one. All members
-  /// are asked when it goes beyond entry `covered`, else those up to the first that has it.
+  /// The batch at `position`, which must begin at `index` or later. Nothing if no member has a valid copy. Reads all
+  /// members if the batch extends beyond entry `covered`, and otherwise stops at the first that has it.
   Result<std::optional<Found>> next(std::uint64_t index, std::uint64_t covered);
   /// Whether a sound batch that begins at `index` or later lies beyond `position`: the log did not end there, it is
   /// damaged.

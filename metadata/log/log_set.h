@@ -36,7 +36,7 @@ struct LogSetRecord {
   std::size_t full_size(std::size_t living) const { return std::min<std::size_t>(losses + std::size_t{1}, living); }
 };
 
-/// The page that holds a record, and back: nothing when it holds none that is sound. Errc::unsupported_version.
+/// Encodes and decodes a record's page. Decoding yields nothing without a valid record. Errc::unsupported_version.
 std::string make_log_set_page(const LogSetRecord& record);
 Result<std::optional<LogSetRecord>> parse_log_set_page(ByteView page);
 
@@ -52,7 +52,7 @@ class LogSet {
  public:
   using Drive = Node::Drive;
   struct Options {
-    std::vector<Drive> drives;  ///< Those that are present.
+    std::vector<Drive> drives;  ///< The drives that are present.
     std::uint16_t drive_count = 0;
     std::uint16_t losses = 0;
   };
@@ -70,8 +70,8 @@ class LogSet {
   /// The first record of this process: the members that are left, and a new incarnation.
   Result<> begin(const std::vector<DriveIndex>& members);
 
-  /// Instead of `begin`, where that may be so: what is here has been brought up to date. Whatever the missing drives
-  /// say counts no more from now on; before, a start with them shows who has the newest.
+  /// Replaces `begin` once a possibly stale log has caught up. From then on, the records on missing drives are
+  /// superseded. Until then, a start with those drives can still determine the newest copy.
   Result<> outrank(UnixMs now);
 
   /// Between starts: records LogSetRecord::forcing.
@@ -82,8 +82,8 @@ class LogSet {
   Result<> drop(DriveIndex drive, const Error& why);
   /// Makes a living drive, which must hold log and state, a member.
   Result<> add(DriveIndex drive);
-  /// A drive is there again, or another in its place. It gets the record and may be added; while what is here is
-  /// perhaps old, once it is not.
+  /// Reports a returned or replaced drive. It receives the record and may then become a member. This is deferred while
+  /// the local log may be stale.
   Result<> returned(Drive drive);
   /// Takes a drive out for good: later starts do without it. Nothing changes when that was done before.
   /// Errc::durability_unavailable while no other has log and state.
@@ -103,7 +103,7 @@ class LogSet {
   explicit LogSet(const Options& options);
   Result<> find(const Options& options);
   void settle_count(std::size_t named);
-  /// So many drives are counted, and as many of them may be lost as the operator said.
+  /// Sets the drive count, and the configured number of tolerated losses as far as the count allows.
   void count(std::size_t drives);
   std::size_t living_min() const { return std::size_t{record_.drives} - record_.losses; }
   Result<> format(const Options& options);

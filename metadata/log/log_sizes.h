@@ -19,7 +19,7 @@ class LogSizes {
   void cut_before(std::uint64_t first);
 
   std::uint64_t last() const { return marks_.back().index; }
-  /// Of all entries after `index`.
+  /// The total size of the entries after `index`.
   std::uint64_t after(std::uint64_t index) const;
   /// The first entry from which on there are about so many, or fewer where the log has no more.
   std::uint64_t first_within(std::uint64_t bytes) const;

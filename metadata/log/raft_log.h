@@ -36,15 +36,15 @@ class RaftLog final : public DriveLog {
     FirnRaftTimes times{.tick_ms = 50, .heartbeat_ticks = 2, .election_ticks = 12};
     /// How long a proposal or a barrier waits for a leader.
     std::chrono::milliseconds patience{10'000};
-    /// On each drive for a member that is away: of small bodies several minutes, of larger objects an hour. Each start
-    /// reads all that is kept.
+    /// The log retained on each drive for an unreachable member: several minutes of small bodies, or an hour of larger
+    /// objects. Startup reads the entire retained log.
     std::uint64_t bytes_kept = 2ULL << 30;
     std::uint64_t entries_kept = 2'000'000;      ///< For the same.
     std::uint64_t entries_always_kept = 10'000;  ///< For members that are a little behind.
     std::size_t queue_count_max = 16'384;
     std::size_t queue_bytes_max = 64 << 20;
     std::function<bool(DriveIndex)> full;
-    std::function<bool()> short_of_space;  ///< What others lack is not kept for them then.
+    std::function<bool()> short_of_space;  ///< While true, no entries are retained for lagging members.
   };
   /// On Raft's threads. Must return at once where nothing else is said.
   struct Events {
@@ -62,17 +62,17 @@ class RaftLog final : public DriveLog {
                                                Events events);
   ~RaftLog() override;
 
-  /// What was found; all zeros when there is no log.
+  /// The recovered state. All zeros if there is no log.
   const FirnRaftRecovered& recovered() const { return recovered_; }
   /// Begins a log where there is none: with all voters after entry `index`, or with none, to be sent everything.
   Result<> begin(std::uint64_t member, const std::vector<std::uint64_t>& voters, std::uint64_t index);
-  /// Before `start`: the log is that of another member, which the cluster is to let in. Lasts once it has.
+  /// Before `start`: gives the log a new member id, which the cluster must admit. The id is persisted once admitted.
   Result<> renumber(std::uint64_t member);
-  /// Who votes, and how far the log goes.
+  /// The voters and the log's position.
   Result<FirnRaftStandpoint> standpoint(std::vector<std::uint64_t>& voters) const;
-  /// Instead of a start, after most voters were lost for ever: this member is the only one from here on, and what its
-  /// log holds stands. Behind that comes `leap`, as apply/leap.h encodes it: what the others had may have gone further.
-  /// Empty: none yet. A history begins at `now`: with the lost ones, should they start again, it has nothing to do.
+  /// Replaces `start` after the permanent loss of a majority. Makes this member the only one, and commits its entire
+  /// log. Then appends the epoch bump `leap` (apply/leap.h), if not empty, because the lost members may have been
+  /// further ahead. A new recovery generation begins at `now`, which excludes the lost members if they restart.
   Result<> stand_alone(UnixMs now, std::string_view leap);
   /// Before `start`: where the state stands, and the number of this start of the process.
   void set_start(std::uint64_t applied, std::uint64_t start);
@@ -90,7 +90,7 @@ class RaftLog final : public DriveLog {
   void drop_below(std::uint64_t index) override;
   Result<> join_drive(const LogSet::Drive& drive) override;
 
-  /// The first entries that are kept for members that lack them, where these are away and where they follow.
+  /// The oldest entries retained for lagging members that are unreachable and reachable.
   struct Oldest {
     std::uint64_t for_absent = 0, for_present = 0;
   };
@@ -98,17 +98,17 @@ class RaftLog final : public DriveLog {
   /// Members lack entries from `first` on, which stay for another minute.
   void keep(std::uint64_t first);
 
-  /// The state has entries up to `index`. By whoever applies.
+  /// The applier reports that the state includes all entries up to `index`.
   void applied(std::uint64_t index);
 
   std::uint64_t member() const { return recovered_.member; }
   FirnRaftStatus standing() const;
   std::vector<FirnRaftMember> raft_members() const;
-  /// For what the log does not look into: messages, members, snapshots.
+  /// For calls that bypass this class: messages, members, snapshots.
   FirnRaft* raft() const { return raft_; }
 
  private:
-  /// A fence at it settles what earlier starts have sent, and nothing of this one.
+  /// A fence at this sequence number resolves all proposals of earlier starts, and none of this start.
   static constexpr std::uint64_t kFirstSequence = 1;
   struct Pending {
     std::unique_ptr<Proposal> proposal;
@@ -144,7 +144,7 @@ class RaftLog final : public DriveLog {
   const Events events_;
   FirnRaft* raft_ = nullptr;
   FirnRaftRecovered recovered_{};
-  std::uint64_t found_bytes_ = 0;  ///< Of the log's files when it was opened.
+  std::uint64_t found_bytes_ = 0;  ///< The size of the log's files at open.
   std::uint64_t start_ = 0;
   Sink sink_;
   ReadBarriers barriers_;
@@ -154,14 +154,14 @@ class RaftLog final : public DriveLog {
   std::map<std::uint64_t, Pending> sent_;  ///< By sequence.
   std::size_t pending_bytes_ = 0;
   std::uint64_t next_sequence_ = kFirstSequence;
-  std::uint64_t fence_below_ = 0;  ///< What was sent before is to be settled; 0: nothing.
+  std::uint64_t fence_below_ = 0;  ///< Proposals below this need a fence. 0: none.
   Clock::time_point fence_sent_;
   std::uint64_t leader_ = 0;
   std::uint64_t term_ = 0;
   bool stopping_ = false;
   bool failed_ = false;
   std::uint64_t dropped_below_ = 0;
-  LogSizes sizes_;  ///< Of what is committed.
+  LogSizes sizes_;  ///< The sizes of committed entries.
   std::uint64_t kept_from_ = 0;
   Clock::time_point kept_until_;
 };

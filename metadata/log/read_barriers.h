@@ -10,8 +10,8 @@
 
 namespace firn::metadata {
 
-/// Readers that wait until the state here has what was answered before they came. Many share one question to the
-/// leader: those that come while one is under way share the next.
+/// Readers that wait until the local state includes all writes acknowledged before they arrived. They share read index
+/// requests to the leader: readers that arrive while one is in flight share the next.
 ///
 /// Threads: any. Barriers are called without the lock, on the thread that brought them about.
 class ReadBarriers {
@@ -25,21 +25,21 @@ class ReadBarriers {
       : ask_(std::move(ask)), patience_(patience), ask_again_(ask_again) {}
 
   void add(Barrier reached);
-  /// The leader's answer: everything answered before the request lies up to `index`.
+  /// The leader's response: all writes acknowledged before the request are at or below `index`.
   void answered(std::uint64_t request, std::uint64_t index);
   void applied(std::uint64_t index);
-  /// Asks again what was not answered, and fails what has waited too long.
+  /// Retries an unanswered request, and fails readers that have timed out.
   void tick(Clock::time_point now);
-  /// There is another leader: what the last was asked is asked again at once.
+  /// Resends the pending request to the new leader immediately.
   void leader_changed();
-  /// Fails all, and those that come later.
+  /// Fails all current and future readers.
   void close(const Error& why);
 
  private:
   struct Waiting {
     Barrier reached;
     Clock::time_point until;
-    std::uint64_t request = 0;  ///< The first that was asked since it came: answers to later ones are as good.
+    std::uint64_t request = 0;  ///< The first request sent after it arrived. Later requests also satisfy it.
   };
   void ask(Clock::time_point now);
 

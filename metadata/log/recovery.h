@@ -14,10 +14,10 @@ namespace firn::metadata {
 struct LogSlot {
   std::uint32_t number = 0;
   LogFile file;
-  std::uint64_t last_index = 0;  ///< Of its last entry; first_index - 1 while it has none.
+  std::uint64_t last_index = 0;  ///< first_index - 1 while the slot has no entry.
 };
 
-/// What lay on drives when the log was opened.
+/// The log as found on the drives at open.
 struct RecoveredLog {
   std::vector<LogSlot> used;  ///< In order of use; the last takes the next batch.
   std::vector<LogSlot> free;

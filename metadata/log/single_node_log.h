@@ -44,8 +44,8 @@ class SingleNodeLog final : public DriveLog {
     std::shared_ptr<LogDirectory> directory;  ///< Shared: a member that left may still be written to.
   };
 
-  /// Recovers the log from `members`, which are those of the log set that are present. Those that fail are dropped from
-  /// it by the caller, who asks `members` which are left. `set` and `clock` must outlive the log.
+  /// Recovers the log from `members`, the log set's present drives. The caller then checks `members()` and drops the
+  /// failed drives from the set. `set` and `clock` must outlive the log.
   static Result<std::unique_ptr<SingleNodeLog>> open(LogSet& set, Clock& clock, std::vector<Member> members,
                                                      Options options, const Replay& replay);
   ~SingleNodeLog() override;
@@ -54,7 +54,7 @@ class SingleNodeLog final : public DriveLog {
   void stop() override;
 
   void propose(std::unique_ptr<Proposal> proposal) override;
-  /// An entry is applied before it is answered, and nobody else answers.
+  /// Entries are applied before they are acknowledged, and there is no other node.
   bool reads_need_barrier() const override { return false; }
   void read_barrier(Barrier reached) override { reached({}); }
   Status status() const override;
@@ -90,7 +90,7 @@ class SingleNodeLog final : public DriveLog {
   Result<> check_usable() const;
   void fail_all(std::vector<std::unique_ptr<Proposal>>& proposals, const Error& why);
 
-  /// What of which file a joining member has already.
+  /// How much of a file a joining member already has.
   struct Copied {
     std::uint64_t sequence = 0;
     std::uint64_t last_index = 0;
@@ -98,7 +98,7 @@ class SingleNodeLog final : public DriveLog {
   Result<> copy_slot(const LogSlot& slot, LogDirectory& to) const;
   Result<> attach(const Member& member, std::map<std::uint32_t, Copied>& copied);
   Result<> on_log_thread(std::function<Result<>()> call);
-  /// For as long as whoever asks holds the members.
+  /// The pointers are valid while the caller holds the members.
   static std::vector<LogDirectory*> directories(const std::vector<Member>& members);
 
   LogSet& set_;
@@ -109,7 +109,7 @@ class SingleNodeLog final : public DriveLog {
   /// Serialises `prepare` and `join`: both make files on every member.
   std::mutex preparing_;
 
-  mutable std::mutex mutex_;  ///< Guards all that follows but what is the log thread's.
+  mutable std::mutex mutex_;  ///< Guards the fields below, except those owned by the log thread.
   std::condition_variable wake_;
   std::deque<std::unique_ptr<Proposal>> queue_;
   std::size_t queue_bytes_ = 0;

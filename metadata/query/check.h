@@ -7,7 +7,7 @@
 
 namespace firn::metadata::query {
 
-/// What a check of the whole state found.
+/// The result of a consistency check of the entire state.
 struct CheckReport {
   std::uint64_t rows = 0;
   std::uint64_t objects = 0;
@@ -16,8 +16,8 @@ struct CheckReport {
   std::vector<std::string> problems;  ///< The first of them.
 };
 
-/// Reads every row and compares what says the same thing twice: holders with records and parts, counters with what they
-/// count, queues with their markers. `state` must be a snapshot. An error says that it could not be read to the end.
+/// Reads every row and cross-checks redundant data: references against records and parts, counters against rows, and
+/// queues against their markers. `state` must be a snapshot. An error means that the scan could not finish.
 Result<CheckReport> check(const Reader& state);
 
 }  // namespace firn::metadata::query

@@ -8,7 +8,7 @@
 
 namespace firn::metadata::query {
 
-/// What the parts of `check` share: scans that count rows, and the list of problems.
+/// Shared by the parts of `check`: scans that count rows, and the list of problems.
 class Checker {
  public:
   Checker(const Reader& state, CheckReport& report) : state_(state), report_(report) {}

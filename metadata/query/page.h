@@ -7,8 +7,8 @@
 
 namespace firn::metadata::query {
 
-/// What `key`, which begins with `prefix`, is rolled up into: all up to the first delimiter behind the prefix, with it.
-/// Empty when it stands for itself.
+/// The common prefix that `key`, which starts with `prefix`, rolls up into: up to and including the first delimiter
+/// after `prefix`. Empty if the key is listed individually.
 std::string common_prefix(std::string_view key, std::string_view prefix, std::string_view delimiter);
 
 /// Moves a cursor behind every row that begins with a prefix: by steps where prefixes have few rows, by a seek where

@@ -5,8 +5,7 @@
 #include "firn/metadata/client.h"
 #include "rows/key_values.h"
 
-/// What clients ask of the state. Plain functions of a reader; those that read several rows say whether that has to be
-/// a snapshot.
+/// Queries of the state, as plain functions of a reader. Multi-row queries document whether they need a snapshot.
 namespace firn::metadata::query {
 
 // objects.cpp
@@ -30,7 +29,7 @@ Result<UploadPage> list_uploads(const Reader& state, const UploadQuery& query);
 
 // cluster.cpp
 Result<BucketUsage> usage(const Reader& state, BucketId bucket);
-/// Those whose names are here: of group 0, also those of other groups.
+/// The buckets named in this group. Group 0 also names the buckets of other groups.
 Result<std::vector<Bucket>> all_buckets(const Reader& state);
 Result<std::vector<BucketId>> deleted_buckets(const Reader& state);
 Result<MapRecord> cluster_map(const Reader& state);

@@ -51,7 +51,7 @@ class KeyValues : public Reader {
   virtual void erase(Family family, std::string_view key) = 0;
 };
 
-/// The first key after all that begin with `prefix`; empty when there is none.
+/// The first key after all keys with `prefix`. Empty if there is none.
 std::string end_of_prefix(std::string_view prefix);
 /// All rows whose keys begin with `prefix`; for prefixes of few rows.
 Result<> erase_all(KeyValues& state, Family family, std::string_view prefix);

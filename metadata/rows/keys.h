@@ -17,9 +17,9 @@ std::string objects_prefix(BucketId bucket);
 // uploads
 std::string upload(BucketId bucket, std::string_view key, const Uuid& id);
 std::string uploads_prefix(BucketId bucket);
-/// Of all uploads of one object key.
+/// The prefix of all uploads of one object key.
 std::string uploads_prefix(BucketId bucket, std::string_view key);
-/// Of all uploads whose object key begins with `key_prefix`.
+/// The prefix of all uploads whose object key begins with `key_prefix`.
 std::string uploads_with_key_prefix(BucketId bucket, std::string_view key_prefix);
 /// The object key and the upload id of a row found by a scan of uploads; false when it is none.
 bool parse_upload(std::string_view row, std::string& key, Uuid& id);
@@ -60,7 +60,7 @@ bool parse_freed(std::string_view row, std::uint64_t& sequence);
 // buckets
 std::string bucket_by_name(std::string_view name);
 std::string buckets_by_name_prefix();
-/// Of another group.
+/// The name row of a bucket in another group.
 std::string assigned_bucket(std::string_view name);
 std::string assigned_buckets_prefix();
 std::string bucket_by_id(BucketId bucket);

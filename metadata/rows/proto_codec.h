@@ -11,8 +11,8 @@
 
 namespace firn::metadata {
 
-/// Between the model and the protobuf messages that rows and commands share. `from_proto` answers false for what no
-/// writer of ours writes.
+/// Converts between the model and the protobuf messages that rows and commands share. `from_proto` returns false for
+/// values that Firn never writes.
 
 void to_proto(const Attributes& attributes, proto::Attributes& out);
 Attributes from_proto(const proto::Attributes& in);
@@ -22,7 +22,7 @@ Attributes from_proto(const proto::Attributes& in);
 bool number_is_in_value(ChecksumAlgorithm algorithm);
 std::uint8_t kept_algorithm(ChecksumAlgorithm algorithm);
 std::string kept_value(Checksum checksum);
-/// What was kept, under its own algorithm again.
+/// Converts a checksum from its stored form back to its own algorithm.
 Checksum as_meant(Checksum kept);
 
 /// Empty if encryption is off.
@@ -35,7 +35,7 @@ bool from_proto(const google::protobuf::RepeatedPtrField<std::string>& in, std::
 
 void to_proto(const Checksum& checksum, proto::Checksum& out);
 bool from_proto(const proto::Checksum& in, Checksum& out);
-/// Of an algorithm as kept.
+/// `algorithm` is in its stored form.
 bool valid_checksum_kind(std::uint32_t algorithm, std::uint32_t type);
 
 void to_proto(const PartInfo& part, proto::PartInfo& out);

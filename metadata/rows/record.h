@@ -8,7 +8,7 @@
 
 namespace firn::metadata {
 
-/// The first bytes of an object's or part's record: what LIST answers from.
+/// The first bytes of an object's or part's record, from which LIST is served.
 struct RecordHeader {
   std::uint8_t version;
   std::uint8_t storage_class;
@@ -54,7 +54,7 @@ Result<std::string_view> record_owner(std::string_view value);
 /// uses `decode_record`.
 Result<RecordHeader> read_record_header(std::string_view value);
 std::string etag_text(const RecordHeader& header);
-/// Of the record whose header this is: one above 5 is in its tail (proto_codec.h), which is read no further than that.
+/// The record's checksum algorithm. Numbers above 5 are in the tail (proto_codec.h), which is parsed only that far.
 ChecksumAlgorithm checksum_algorithm(const RecordHeader& header, std::string_view value);
 /// An entity tag Firn can keep: 32 hexadecimal digits, and "-N" with N from 1 to 10,000.
 bool valid_etag(std::string_view etag);

@@ -28,7 +28,7 @@ Result<Progress> load_progress(const Reader& state);
 void store_progress(KeyValues& state, const Progress& progress);
 Result<Progress> decode_progress(std::string_view payload);
 
-/// What a holder row says of its extent, and for an object of all sets its extents lie in.
+/// A reference row: the extent's set and size and, for an object, the sets of all its extents.
 struct HolderRow {
   SetId set;
   std::uint64_t extent_bytes = 0;
@@ -74,7 +74,7 @@ bool decode(std::string_view payload, CompletedRow& row);
 std::string encode(const MapRecord& map);
 bool decode(std::string_view payload, MapRecord& map);
 
-/// Who held the shards of a set: shard i was on members[i].
+/// A set's drives in one epoch: shard i was on members[i].
 struct SetHistory {
   struct Member {
     DriveIndex drive;

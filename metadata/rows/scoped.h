@@ -19,7 +19,7 @@ struct ScopedRows {
   Family family;
   char letter;
 
-  /// Of the rows of all scopes.
+  /// The prefix of the rows of all scopes.
   std::string prefix() const { return {letter}; }
   std::string key(BucketId scope, std::string_view suffix = {}) const;
   static BucketId scope_of(std::string_view key);
@@ -63,7 +63,7 @@ struct Receipt {
 };
 
 std::string entry_suffix(std::string_view kind, std::string_view key);
-/// What the suffixes of a namespace's children and names begin with.
+/// The common start of the suffixes of a namespace's children and names.
 std::string within_namespace(const NamespaceName& levels);
 /// `levels` is not empty.
 std::string namespace_suffix(const NamespaceName& levels);
@@ -94,7 +94,7 @@ Result<> expect_scope(const Reader& state, BucketId scope);
 /// Erases at most `limit` rows of a deleted bucket, and returns how many. Receipts expire by themselves.
 Result<std::uint32_t> drop_scoped_rows(KeyValues& state, BucketId bucket, std::uint32_t limit);
 
-/// Which rows a page is taken from. `prefix` and `after` are whole keys.
+/// The range of rows for a page. `prefix` and `after` are full keys.
 struct PageRange {
   Family family;
   std::string prefix, after;

@@ -8,7 +8,7 @@
 
 namespace firn::metadata {
 
-/// What seeds the checksum of the row's value, so that a value under another key is found out.
+/// The seed of a row's checksum. It depends on the key, so a value under the wrong key is detected.
 std::uint64_t row_seed(Family family, std::string_view key);
 
 /// Version, payload and checksum: the value of every row but records.

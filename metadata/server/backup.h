@@ -19,14 +19,14 @@ namespace firn::metadata {
 /// that name.
 Result<> write_backup(const std::vector<const Reader*>& groups, const std::filesystem::path& file);
 
-/// Fills an empty store with what a backup has of a group, and moves its counters out of reach of what was given out
-/// since. Errc::corrupt. `now` is the time of the restore, the same for all groups: later ones give out later numbers.
-/// `change_map`, if any, gets the map that is then recorded. No group: for a machine by itself, which alone gets its
-/// `kRootEntry` back.
+/// Restores a group from a backup into an empty store, and bumps its counters past any value issued since.
+/// Errc::corrupt. `now` is the time of the restore, the same for all groups: later restores issue higher numbers.
+/// `change_map`, if set, can edit the map before it is stored. `group` is unset for a standalone server, the only case
+/// that restores `kRootEntry`.
 Result<> read_backup(RocksStore& store, const std::filesystem::path& file, std::optional<GroupId> group, UnixMs now,
                      const std::function<void(MapRecord&)>& change_map = {});
 
-/// What a group takes from the backup when it is added during a restore.
+/// The state that a group inherits from the backup if it is added during a restore.
 struct NewGroup {
   MapRecord map;
   std::uint32_t feature_level = 1;

@@ -11,8 +11,8 @@
 
 namespace firn::metadata {
 
-/// All buckets in memory: every request names one. Changed by apply before it answers, so what a client has seen is
-/// here.
+/// All buckets, in memory because every request names one. Apply updates the table before it responds, so it includes
+/// every change that a client has seen.
 ///
 /// Threads: any. Memory: some 200 bytes for each of at most 10,000 buckets.
 class BucketTable {

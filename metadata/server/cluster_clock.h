@@ -13,11 +13,10 @@
 
 namespace firn::metadata {
 
-/// This node's clock, put right by those of the other nodes. Time in the state goes back only by a reset: until then, a
-/// command of a node whose clock is years ahead dates all that comes after it.
+/// This node's clock, corrected by the other nodes' clocks. The state's time only goes back by a reset, so one command
+/// from a clock that is years ahead would misdate all later ones.
 ///
-/// It goes by the median of all clocks, of two in the middle by the earlier one, and leaves a second's difference
-/// alone.
+/// Follows the median of all clocks, the lower one for an even count, and ignores a skew of up to a second.
 ///
 /// Threads: any. Memory: two numbers for each node.
 class ClusterClock final : public Clock {
@@ -28,9 +27,9 @@ class ClusterClock final : public Clock {
   UnixMs now_unix_ms() const override;
   std::chrono::steady_clock::time_point steady_now() const override { return own_.steady_now(); }
 
-  /// What a question is sent with, so that its answer says how long it took.
+  /// The token for a time request, from which the round-trip time is computed.
   std::int64_t question() const;
-  /// The node's answer. One that took long says nothing.
+  /// Records a node's response. Slow responses are ignored.
   void heard(NodeId node, UnixMs said, std::int64_t question);
   /// How many nodes have said the time lately.
   std::size_t heard_of() const;
@@ -42,7 +41,7 @@ class ClusterClock final : public Clock {
   bool agree_on_reset(const std::set<NodeId>& others) const;
 
  private:
-  /// What a clock shows, less what `steady_now` does: that stays the same when this node's own is set.
+  /// A clock's time minus `steady_now`. Setting the local clock does not affect it.
   using Base = std::int64_t;
   struct Said {
     Base base = 0;

@@ -5,13 +5,13 @@
 
 namespace firn::metadata {
 
-// What the metadata nodes of a cluster send each other: version (1), kind (1), payload. docs/formats/raft-log.md.
+// The messages between metadata nodes: version (1), kind (1), payload. docs/formats/raft-log.md.
 inline constexpr char kClusterMessageVersion = 1;
 inline constexpr char kRaftMessage = 1;        ///< raft-rs's own.
 inline constexpr char kJoinRequest = 2;        ///< member (8): let me in.
 inline constexpr char kSnapshotRefused = 3;    ///< member (8): could not fetch what it was offered.
-inline constexpr char kTerm = 4;               ///< term (8) of the sender's log, which says of which history it is.
-inline constexpr char kKeepLog = 5;            ///< entry (8): members still lack it and those after it.
+inline constexpr char kTerm = 4;               ///< term (8) of the sender's log, which gives its recovery generation.
+inline constexpr char kKeepLog = 5;            ///< entry (8): the first that some member still needs.
 inline constexpr char kTimeAsked = 6;          ///< a number (8) of the sender's: what time is it?
 inline constexpr char kTime = 7;               ///< that number (8), milliseconds since 1970 (8).
 inline constexpr char kAppliesTimeResets = 8;  ///< that number (8). Follows kTime: the sender knows `resets_time`.

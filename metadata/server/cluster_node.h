@@ -23,7 +23,7 @@ namespace firn::metadata {
 
 /// The metadata tier of one node of a cluster: the same state and drives, behind a log the nodes agree on.
 ///
-/// Threads: beside those of LocalNode, Raft's three, and one that makes and fetches snapshots.
+/// Threads: LocalNode's, three for Raft, and one that creates and fetches snapshots.
 class ClusterNode final : public LocalNode, public RaftEndpoint {
  public:
   ClusterNode(Runtime& runtime, ClusterOptions options, Events events);
@@ -104,7 +104,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
 
   const ClusterOptions cluster_;
   MembershipKeeper keeper_;
-  std::atomic<bool> rejoins_{false};  ///< What it has may be old, and the cluster has not taken it in yet.
+  std::atomic<bool> rejoins_{false};  ///< The local state may be stale, and the node is not readmitted yet.
   ClusterClock time_;
   std::chrono::steady_clock::time_point next_time_;  ///< When the others are asked for it again.
   std::uint64_t ticks_ = 0;
@@ -112,7 +112,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
       std::chrono::steady_clock::now();    ///< When it last heard of a leader.
   std::atomic<std::uint64_t> history_{0};  ///< As of the last tick: it outlasts a log that has failed.
   std::chrono::steady_clock::time_point next_sweeps_;
-  std::uint64_t kept_from_ = 0;  ///< As the others were told last, while this node leads.
+  std::uint64_t kept_from_ = 0;  ///< On the leader: the value last sent to the followers.
   std::chrono::steady_clock::time_point keep_told_;
   std::atomic<bool> attached_{false};
   bool stop_expected_ = false;
@@ -120,9 +120,9 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   std::mutex mutex_;  ///< Guards what follows.
   SteadyCondition wake_;
   std::deque<std::function<void()>> work_;
-  std::set<std::uint64_t> asking_;  ///< To be let in.
+  std::set<std::uint64_t> asking_;  ///< Members that await admission.
   bool worker_stops_ = false;
-  std::shared_ptr<StateSnapshot> snapshot_;  ///< What followers may fetch.
+  std::shared_ptr<StateSnapshot> snapshot_;  ///< The snapshot offered to followers.
   std::chrono::steady_clock::time_point snapshot_used_;
   std::vector<DriveIndex> fetched_to_;  ///< Drives that have the snapshot fetched last.
   std::thread worker_;

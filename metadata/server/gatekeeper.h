@@ -12,7 +12,7 @@ namespace firn::metadata {
 /// Threads: any. A call costs two atomic additions.
 class Gatekeeper {
  public:
-  /// Leaves when it goes. False once the gate is closed: then nothing may be begun.
+  /// Leaves the gate on destruction. False if the gate is closed, in which case no work may start.
   class Pass {
    public:
     explicit Pass(Gatekeeper& gate) : gate_(gate.enter() ? &gate : nullptr) {}
@@ -27,8 +27,7 @@ class Gatekeeper {
     Gatekeeper* gate_;
   };
 
-  /// Lets nobody in any more, and returns when all have left. The gate may go then: whoever was inside touches it no
-  /// more.
+  /// Rejects new entries and waits for all passes to be released. The gate can then be destroyed safely.
   void close() {
     std::unique_lock lock(mutex_);
     if ((inside_.fetch_or(kClosed, std::memory_order_acq_rel) & ~kClosed) == 0) return;

@@ -37,7 +37,7 @@ class LocalClient final : public Client {
   };
   explicit LocalClient(const Parts& parts);
 
-  /// Sweeps, in the background, what is left of deleted buckets: the sweep begun by a delete may have ended early.
+  /// Sweeps the leftovers of deleted buckets in the background, in case a deletion's own sweep was interrupted.
   void resume_sweeps();
 
   /// Commands are of that feature level from now on.
@@ -46,16 +46,16 @@ class LocalClient final : public Client {
   Task<> require_level(std::uint32_t level);
 
   // Buckets of a cluster with several groups: decision 0015.
-  /// Of group 0: the name is from now on that of a bucket `group` will have, in place of one that will never be.
-  /// Errc::bucket_already_owned_by_you when another has it.
+  /// Group 0 only: assigns the name to a future bucket of `group`, replacing `instead_of`, which will never be created.
+  /// Errc::bucket_already_owned_by_you if another bucket has the name.
   Task<Bucket> assign_bucket(std::string name, std::string location, GroupId group, BucketId instead_of);
-  /// Of group 0, once the bucket is gone.
+  /// Group 0 only: releases the name of a deleted bucket.
   Task<> forget_bucket(const Bucket& bucket);
-  /// Of its own group. Errc::conditional_request_conflict when a bucket of that number can't be any more.
+  /// Creates the bucket in its own group. Errc::conditional_request_conflict if its id can no longer be used.
   Task<Bucket> create_assigned_bucket(const Bucket& bucket, std::vector<InitialEntry> entries = {});
   /// That one, not another of its name.
   Task<> delete_assigned_bucket(const Bucket& bucket) { return remove_bucket(bucket.name, bucket.id); }
-  /// As the state here has it, which may be behind.
+  /// Reads the local state, which may be stale.
   std::optional<Bucket> known_bucket(std::string_view name) const { return parts_.replica.buckets().find(name); }
 
   Task<> barrier() override;
@@ -120,8 +120,8 @@ class LocalClient final : public Client {
   /// Whether a command makes the state grow: such are refused while a drive is full.
   enum class Grows : std::uint8_t { no, yes };
 
-  /// By the rules of `level`, or by those that all nodes know if these are newer. What goes on by itself before the
-  /// first command may come before the time is known: it is of the time that the state has.
+  /// Encodes at `level`, or at the cluster's feature level if that is higher. A background command may be issued before
+  /// the cluster time is known, and then carries the state's time.
   std::string encode(Operation operation, std::uint32_t level = 0);
   /// Before the first command: until the state is where the cluster was at the start, and the time is known.
   Task<> catch_up();

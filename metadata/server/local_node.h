@@ -34,7 +34,7 @@ class LocalNode : public Node {
     std::shared_lock<std::shared_mutex> use;
     RocksReader reader;
   };
-  /// With all that was answered before. Blocks: not for io threads.
+  /// The state includes all writes acknowledged so far. Blocks: not for io threads.
   Result<std::unique_ptr<HeldState>> hold_state();
 
   Client& client() override { return *client_; }
@@ -49,15 +49,15 @@ class LocalNode : public Node {
   void stop() override;
 
  protected:
-  /// What a node of a cluster does otherwise.
+  /// Hooks that a cluster node overrides.
   virtual bool is_cluster() const { return false; }
   virtual Result<> prepare_log(const std::vector<LogSet::Drive>&) { return {}; }  ///< Before the state is opened.
   virtual Result<> open_log(const std::vector<LogSet::Drive>& members);           ///< After it.
   virtual void start();
   virtual void batch_applied();
   void look_for_members();
-  virtual bool may_begin() const { return true; }      ///< What is here is known to be the newest.
-  virtual Clock& command_clock() { return clock_; }    ///< What commands are dated by,
+  virtual bool may_begin() const { return true; }      ///< Whether the local state is known to be the newest.
+  virtual Clock& command_clock() { return clock_; }    ///< The source of command timestamps.
   virtual bool time_is_known() const { return true; }  ///< and whether it can be relied on by now.
   /// Whether a command may move the state's time back to that clock.
   virtual bool may_reset_time() const { return true; }
@@ -88,13 +88,14 @@ class LocalNode : public Node {
   /// Guards the accessors that read the log. It closes last: the node's own threads call them while they stop.
   mutable Gatekeeper accessors_;
   std::mutex locks_mutex_;
-  std::map<DriveIndex, PosixFile> locks_;  ///< Guarded by locks_mutex_. Of a drive that left none: it can be unmounted.
+  /// Guarded by locks_mutex_. A removed drive is unlocked so that it can be unmounted.
+  std::map<DriveIndex, PosixFile> locks_;
   Reserve reserve_;
   std::unique_ptr<LogSet> set_;
   std::unique_ptr<StateMirror> mirror_;
   std::unique_ptr<RocksStore> store_;
   std::unique_ptr<StateGuard> guard_;
-  std::atomic<StateGuard*> healer_{nullptr};  ///< RocksDB's threads ask for repairs from before the guard is there.
+  std::atomic<StateGuard*> healer_{nullptr};  ///< RocksDB's threads may request repairs before the guard exists.
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<DriveLog> log_;
   std::unique_ptr<Maintenance> maintenance_;

@@ -22,8 +22,8 @@
 
 namespace firn::metadata {
 
-/// What keeps log and state whole beside the commits: flushes, reads back and drops the log, makes log files, fills
-/// drives that join, takes drives out and in.
+/// Background maintenance of log and state: flushes and verifies the state, truncates the log, creates log files, fills
+/// joining drives, and removes and adds drives.
 ///
 /// Threads: one of its own; calls from any thread only leave a note. Idle it uses no CPU.
 class Maintenance {
@@ -35,7 +35,7 @@ class Maintenance {
     StateMirror& mirror;
     StateGuard& guard;
     Reserve& reserve;
-    /// Sees to it that no other process uses the drive, and no longer so.
+    /// Lock and unlock a drive against other processes.
     std::function<Result<>(const LogSet::Drive&)> lock_drive;
     std::function<void(DriveIndex)> unlock_drive;
   };

@@ -16,12 +16,12 @@ namespace firn::metadata {
 /// The node of a member's number; the rest of it changes when the node loses what it had.
 inline NodeId node_of(std::uint64_t member) { return {static_cast<std::uint32_t>(member)}; }
 
-/// Which history of the cluster a term is of. Another, later one begins when the membership is forced or a backup
-/// restored: who has metadata of before has no say any more (decision 0013).
+/// The recovery generation of a term. A forced membership change or a restore starts a higher generation, which
+/// excludes nodes with older metadata (decision 0013).
 inline std::uint64_t history_of(std::uint64_t term) { return term >> 32; }
 
-/// What the leader changes about the members by itself: who follows closely becomes a voter while there are too few,
-/// and a voter that stays silent makes room.
+/// The leader's automatic membership changes: promotes caught-up learners while there are too few voters, and replaces
+/// voters that stay silent.
 ///
 /// Threads: one.
 class MembershipKeeper {
@@ -39,17 +39,18 @@ class MembershipKeeper {
 
   explicit MembershipKeeper(Options options) : options_(options) {}
 
-  /// One change, or none. Asked about once a second while this node leads; `leads` false forgets who was silent.
+  /// Returns at most one change. The leader calls it about once a second. If `leads` is false, resets the silence
+  /// timers.
   std::optional<Change> look(bool leads, const std::vector<FirnRaftMember>& members, std::uint64_t committed,
                              Clock::time_point now);
 
-  /// The first entry of the log that a member lacks and waits for. One that was heard of within the last hour is waited
-  /// for, but with no more than `oldest` says. To be asked after `look`, by the leader alone.
+  /// The first log entry that a member still needs. Counts members seen within the last hour, but goes back no further
+  /// than `oldest`. Leader only, after `look`.
   std::uint64_t first_needed(const std::vector<FirnRaftMember>& members, RaftLog::Oldest oldest,
                              Clock::time_point now) const;
 
-  /// What lets the node of `member` in: one step at a time, so that no two changes are under way. Nothing when it is
-  /// in, or its node was heard of under another number just now. To be asked after `look`, by the leader alone.
+  /// The next change that admits the node of `member`, so that only one is in flight at a time. Nothing if it is
+  /// admitted, or if its node was just seen with another member id. Leader only, after `look`.
   std::optional<Change> admit(const std::vector<FirnRaftMember>& members, std::uint64_t member,
                               Clock::time_point now) const;
 

@@ -52,11 +52,11 @@ class Replica {
   const BucketTable& buckets() const { return buckets_; }
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_acquire); }
   std::uint32_t shard_epoch() const { return shard_epoch_; }
-  /// What all nodes know: commands are to be of it.
+  /// The level that all nodes support, and that commands must use.
   std::uint32_t feature_level() const { return feature_level_; }
   /// The sequence of what is freed next, or a lower one when something is freed just now.
   std::uint64_t next_freed() const { return next_freed_.load(std::memory_order_acquire); }
-  /// That of the newest entry.
+  /// The timestamp of the newest entry.
   UnixMs time_ms() const { return time_ms_.load(std::memory_order_acquire); }
   bool failed() const { return failed_.load(std::memory_order_acquire); }
   /// See `Client::generation`.
@@ -94,7 +94,7 @@ class Replica {
   ApplyBatch batch_;
   Applier applier_;
   Effects effects_;
-  std::vector<AnsweredProposal> answers_;  ///< Of the batch.
+  std::vector<AnsweredProposal> answers_;  ///< The results of the current batch.
   std::size_t batch_entries_ = 0, batch_entries_max_ = kBatchEntriesMax;
   BucketTable buckets_;
   std::atomic<std::uint32_t> shard_epoch_{0};

@@ -16,8 +16,8 @@ namespace firn::metadata {
 /// The state's files as they are after a flush, for another node to fetch. Nothing is copied: files that are replaced
 /// meanwhile stay until the snapshot goes.
 ///
-/// Threads: any. Must go before store and mirror do. What is read once the store was replaced fits its checksums no
-/// more.
+/// Threads: any. Must be destroyed before the store and the mirror. Data read after the store is replaced fails its
+/// checksums.
 class StateSnapshot final : public SnapshotSource {
  public:
   static Result<std::shared_ptr<StateSnapshot>> make(RocksStore& store, StateMirror& mirror);
@@ -25,7 +25,7 @@ class StateSnapshot final : public SnapshotSource {
 
   const std::string& name() const { return name_; }
   std::uint64_t index() const { return index_; }  ///< The last entry in it.
-  /// A file is not what was written, and could not be repaired: nobody can take it.
+  /// Whether a file is corrupt beyond repair, which makes the snapshot unusable.
   bool damaged() const { return damaged_; }
 
   const std::vector<SnapshotFile>& files() const override { return files_; }
@@ -47,7 +47,7 @@ class StateSnapshot final : public SnapshotSource {
   std::uint64_t index_ = 0;
   std::atomic<bool> damaged_ = false;
   std::vector<SnapshotFile> files_;
-  std::vector<std::string> contents_;  ///< Of CURRENT; empty for files that are read.
+  std::vector<std::string> contents_;  ///< Set for CURRENT. Empty for files that are read from disk.
   std::vector<std::unique_ptr<MirrorReader>> readers_;
 };
 
@@ -60,7 +60,7 @@ class IncomingState final : public SnapshotSink {
     DriveIndex drive;
     std::filesystem::path directory;  ///< The drive's own.
   };
-  /// What lies there of an earlier one is removed.
+  /// Removes the leftovers of an earlier transfer.
   static Result<std::unique_ptr<IncomingState>> begin(const std::vector<Place>& places);
 
   Result<> begin_file(const SnapshotFile& file) override;
@@ -68,7 +68,7 @@ class IncomingState final : public SnapshotSink {
   /// All files are there, whole and synced. Errc::corrupt.
   Result<> finish();
 
-  /// Puts what was fetched in the place of the state on that drive; done already: nothing to do. The state is closed.
+  /// Replaces the drive's state with the fetched one. Idempotent. The state must be closed.
   static Result<> put_in_place(const std::filesystem::path& drive);
   static Result<> discard(const std::filesystem::path& drive);
 

@@ -12,7 +12,7 @@
 namespace firn::metadata {
 
 struct ReclaimOptions {
-  std::uint64_t room_bytes = 0;  ///< What each copy of the state can still write.
+  std::uint64_t room_bytes = 0;  ///< The free space available to each copy of the state.
   bool urgent = false;           ///< Writes are rejected, so a small gain is worth a compaction.
   std::atomic<bool>* cancelled = nullptr;
 };

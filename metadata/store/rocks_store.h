@@ -16,8 +16,8 @@
 
 namespace firn::metadata {
 
-/// Whether a read may wait for a drive. On io threads it may not: what is neither in our cache nor in the page cache is
-/// then asked again on the blocking pool.
+/// Whether a read may block on a drive. On io threads it may not: a read that misses both the block cache and the page
+/// cache is retried on the blocking pool.
 enum class Wait : std::uint8_t { allowed, never };
 
 /// The share of the blob files, oldest first, whose bodies a compaction rewrites if there is room.
@@ -40,7 +40,7 @@ class RocksReader final : public Reader {
   std::unique_ptr<Cursor> scan(Family family, std::string_view from, std::string_view to) const override;
   void read_ahead(const std::vector<Read>& reads) const override;
 
-  /// A read would have had to wait, or taken too long, and failed: what was computed is to be thrown away.
+  /// Whether a read failed because it would block or take too long. The caller must discard its results.
   bool would_wait() const { return would_wait_ || (waitless_ && waitless_->failed()); }
   /// That was so because a scan came to many removed rows in a row.
   bool met_removals() const { return met_removals_; }
@@ -48,7 +48,7 @@ class RocksReader final : public Reader {
  private:
   friend class RocksCursor;
   RocksReader(const RocksStore& store, Wait wait, const rocksdb::Snapshot* snapshot);
-  /// Counts what a scan looks at. `would_wait` is set once that is more than an io thread has time for.
+  /// Counts a scan's steps. Sets `would_wait` once they exceed the budget of an io thread.
   void spend(std::uint64_t steps) const;
   Error too_long() const;
   /// Has the file with a bad block repaired; false where that can't be, or would have to be waited for.
@@ -66,10 +66,9 @@ class RocksReader final : public Reader {
 
 /// The metadata state in RocksDB, one column family for each family of rows.
 ///
-/// Threads: any; `commit` from one thread at a time.
-/// Durability: none by itself: `commit` goes to memory. A flush makes all that was committed before it durable at once,
-/// in every family; `persisted_index` tells up to which entry. Memory: `block_cache_bytes` for what is read,
-/// `memtable_bytes` for what is not flushed yet.
+/// Threads: any; `commit` from one thread at a time. Durability: `commit` writes only to memory. A flush atomically
+/// persists all earlier commits in every family, up to `persisted_index`. Memory: `block_cache_bytes` for reads, and
+/// `memtable_bytes` for unflushed writes.
 class RocksStore {
  public:
   struct Options {
@@ -77,7 +76,7 @@ class RocksStore {
     std::shared_ptr<rocksdb::FileSystem> file_system;  ///< Null: the operating system's.
     std::size_t block_cache_bytes = 64 << 20;
     std::size_t memtable_bytes = 64 << 20;
-    bool replaceable = false;  ///< `replace` may be called: whoever uses the store must hold what `use` gives.
+    bool replaceable = false;  ///< Allows `replace`. Every user must then hold the guard from `use`.
     /// A scan crosses at most this many removals that were not merged away,
     std::uint64_t removals_per_flush = 32'768;
     /// and later ones of the same rows hardly more than this: half a millisecond.
@@ -105,8 +104,8 @@ class RocksStore {
   /// While it is held the state is not replaced. Costs nothing where it never is. Afterwards `is_open` must be asked.
   std::shared_lock<std::shared_mutex> use() const;
   bool is_open() const { return db_ != nullptr; }
-  /// Closes the store once nobody uses it, calls `work`, which puts other files in its place, and opens it with those.
-  /// After a failure it stays closed.
+  /// Closes the store once it is unused, calls `work` to replace its files, and reopens it. After a failure it stays
+  /// closed.
   Result<> replace(const std::function<Result<>()>& work);
   /// How often it was replaced.
   std::uint64_t generation() const { return generation_.load(std::memory_order_acquire); }
@@ -125,7 +124,7 @@ class RocksStore {
     std::string name;
     std::uint64_t bytes = 0;
     std::string xxh3;  ///< Eight raw bytes; empty for what RocksDB keeps no checksum of (CURRENT, MANIFEST, OPTIONS).
-    std::string contents;  ///< Set for CURRENT, in place of what the file may hold by now.
+    std::string contents;  ///< Set for CURRENT, since the file may have changed.
   };
   Result<std::vector<LiveFile>> live_files() const;
   /// No file vanishes between the two calls.
@@ -152,7 +151,7 @@ class RocksStore {
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   mutable std::shared_mutex replacing_;
   std::atomic<std::uint64_t> generation_{0};
-  std::atomic<std::uint64_t> removals_{0};  ///< Of current objects since the last flush begun for them.
+  std::atomic<std::uint64_t> removals_{0};  ///< Current objects removed since removals last triggered a flush.
 };
 
 /// RocksDB's failure in our words.

@@ -13,7 +13,7 @@ namespace firn::metadata {
 
 /// The one file in a state directory that is the member's own: which of its files were read back.
 inline constexpr char kVerifiedMarker[] = "VERIFIED";
-/// Ends the name of a file that gets its own when it is whole.
+/// The suffix of a file that is renamed once it is complete.
 inline constexpr char kUnfinished[] = ".copying";
 
 /// A table or blob file: written once, and listed by RocksDB with its checksum.
@@ -40,7 +40,7 @@ class StateFile {
 class StateDirectory {
  public:
   virtual ~StateDirectory() = default;
-  virtual Result<std::unique_ptr<StateFile>> create(const std::string& name) = 0;  ///< Empties what is there.
+  virtual Result<std::unique_ptr<StateFile>> create(const std::string& name) = 0;  ///< Truncates an existing file.
   virtual Result<std::unique_ptr<StateFile>> open(const std::string& name) = 0;
   virtual Result<std::vector<std::string>> list() = 0;
   virtual Result<std::uint64_t> size(const std::string& name) = 0;

@@ -26,7 +26,7 @@ class StateGuard {
 
   /// Believes the members' own marks of what was read back before this start, `except` files copied since.
   Result<> trust_marks(const std::set<std::string>& except);
-  /// Forgets what was read back, and what is being read back: the state or a member is another one now.
+  /// Discards completed and running verifications, because the state or a member was replaced.
   void forget();
 
   /// Reads every file of the state that was not read back yet on every member, past the page cache, and then removes
@@ -37,7 +37,7 @@ class StateGuard {
   /// Like read_back, of all files.
   Result<> read_back_all();
 
-  /// Brings all files of the state to a member, as StateMirror::join does. Those that were copied.
+  /// Copies the state to a member, as StateMirror::join does. Returns the copied files.
   Result<std::vector<std::string>> join(const StateMirror::Member& member);
 
   /// Repairs the file that RocksDB's message of a corruption names. Whether a sound copy was found.

@@ -54,7 +54,7 @@ class StateMirror {
   Result<> rename(const std::string& from, const std::string& to);
   Result<> sync_names();
 
-  /// What waits for removal.
+  /// The files pending removal.
   std::set<std::string> doomed() const;
   void remove_doomed(const std::set<std::string>& names);
 
@@ -62,7 +62,7 @@ class StateMirror {
   void drop(DriveIndex drive);
   /// Closes the files that are still open on those that are no members any more, so that they can be unmounted.
   void let_go();
-  /// What a table or blob file was written with.
+  /// The size and checksum of a table or blob file as written.
   struct Sum {
     std::uint64_t bytes = 0;
     std::uint64_t xxh3 = 0;
@@ -99,8 +99,8 @@ class StateMirror {
   Result<> lost(const Member& member, const Error& why);
   /// Members, and the one that is joining.
   std::vector<Member> writable_members() const;
-  /// Calls `work`, which must own all that it touches, on each member at once, and drops those on which it fails while
-  /// it succeeds on another.
+  /// Calls `work` on all members concurrently, and drops those on which it fails if it succeeds on another. `work` must
+  /// own everything that it uses.
   template <class Work>
   Result<> on_all(Work work);
   /// Makes each member's call, at once, and again where there was no space.
@@ -112,7 +112,7 @@ class StateMirror {
   bool wait_for_space(const Member& member, const Error& why);
   void wrote(const std::string& name, const Sum& sum);
   Result<> copy_file(const Member& from, StateDirectory& to, const std::string& name);
-  /// A member can't be read while another is filled from it: it leaves, unless it is the last. What the join answers.
+  /// Handles a read error on the source of a join: drops the member unless it is the last. Returns the join's error.
   Error source_failed(const Member& source, const Error& why);
   Result<> attach_writers(const Member& member);
   Result<std::unique_ptr<StateFile>> copy_written(const MirrorWriter& writer, StateDirectory& to);
@@ -136,9 +136,9 @@ class StateMirror {
   Result<> joining_result_;
   std::set<MirrorWriter*> writers_;
   std::set<std::string> doomed_;
-  std::map<std::string, Sum> written_;              ///< Of files that RocksDB keeps no checksum of, since the start.
+  std::map<std::string, Sum> written_;              ///< Files written since startup for which RocksDB has no checksum.
   std::map<std::string, std::uint64_t> rewritten_;  ///< How often each file was: open readers take the new copy.
-  std::atomic<std::uint64_t> changes_{0};           ///< Of members_ and rewritten_: readers look again.
+  std::atomic<std::uint64_t> changes_{0};           ///< Counts changes to members_ and rewritten_, so readers refresh.
   std::atomic<bool> waiting_stopped_{false};
 };
 
@@ -176,11 +176,11 @@ class MirrorWriter {
   std::string name_;
   std::mutex mutex_;  ///< Between the owner and a join.
   std::vector<Part> parts_;
-  std::uint64_t changes_ = 0;  ///< Of the mirror, as far as `parts_` follows them.
+  std::uint64_t changes_ = 0;  ///< The mirror's change count that `parts_` reflects.
   bool registered_ = false;
   std::uint64_t size_ = 0;
-  std::optional<Error> full_;      ///< A drive had no space when a stop came: the file is given up.
-  std::optional<Xxh3Stream> sum_;  ///< Of files that RocksDB keeps no checksum of.
+  std::optional<Error> full_;      ///< Set if the file was abandoned on a full drive during a stop.
+  std::optional<Xxh3Stream> sum_;  ///< Set for files for which RocksDB has no checksum.
 };
 
 /// A file that is read from whichever member can.

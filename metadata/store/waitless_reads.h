@@ -4,8 +4,8 @@
 
 namespace firn::metadata {
 
-/// While one lives, this thread's reads of the state's tables take what the page cache has, and only a few of them: one
-/// that would wait for a drive fails. RocksDB does not tell its file system on whose behalf it reads.
+/// While an instance exists, this thread's table reads are limited in number and use only the page cache. A read that
+/// would block fails. The scope is the thread because RocksDB passes no caller context to its file system.
 ///
 /// Threads: the one that made it.
 class WaitlessReads {

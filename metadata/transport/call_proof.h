@@ -30,7 +30,7 @@ struct CallHeader {
   std::uint32_t zero;
   std::array<std::uint8_t, 16> cluster;
   std::array<std::uint8_t, 16> caller;  ///< Random, of the calling process.
-  std::uint64_t sequence;               ///< Of the caller's calls: none comes twice.
+  std::uint64_t sequence;               ///< Unique among the caller's calls.
   Nonce server;                         ///< Random, of the serving process: asked for by calling without.
   Mac mac;
 };
@@ -38,7 +38,7 @@ static_assert(sizeof(CallHeader) == 120 && std::has_unique_object_representation
 
 Nonce fresh_nonce();
 
-/// What a call is about, as its proof covers it.
+/// The parts of a call that its proof covers.
 struct CallSubject {
   std::string_view method;   ///< "Hello", "Messages", "Snapshot"
   std::string_view content;  ///< The request, where there is one.

@@ -32,7 +32,7 @@ struct Credentials {
 /// Errc::io_error for TLS files that are rejected.
 Result<Credentials> load_credentials(const ClusterIdentity& identity);
 
-/// Connects when first used, and again by itself; looks the name up again each time.
+/// Connects on first use and reconnects automatically, resolving the name each time.
 std::shared_ptr<grpc::Channel> make_channel(const std::shared_ptr<grpc::ChannelCredentials>& credentials,
                                             const std::string& host, std::uint16_t port);
 

@@ -38,7 +38,7 @@ class EndpointSlot {
   RaftEndpoint* endpoint_ = nullptr;
 };
 
-/// What both sides of the transport need.
+/// State shared by the transport's client and server sides.
 ///
 /// Threads: any.
 class Core {

@@ -10,15 +10,15 @@ namespace firn::metadata::transport {
 
 /// Raft's messages on their way to a peer: one batch at a time, the next gathered while one is sent.
 ///
-/// Threads: gRPC's, and whoever sends; state is guarded by the channel's mutex. Shared by the channel, whoever sends,
-/// and itself until gRPC is done with it.
+/// Threads: gRPC's and the senders'; the channel's mutex guards the state. Owned by the channel, by senders, and by
+/// itself until gRPC is done with it.
 class MessageStream final : public grpc::ClientWriteReactor<proto::MessageBatch>,
                             public std::enable_shared_from_this<MessageStream> {
  public:
   explicit MessageStream(std::shared_ptr<PeerChannel> channel) : channel_(std::move(channel)) {}
 
   void start();
-  /// Sends what waits, unless a batch is under way or the peer has not proven itself yet. Not under the mutex.
+  /// Sends queued messages, unless a batch is in flight or the peer is not authenticated yet. Call without the mutex.
   void write_if_idle();
   void cancel();
 

@@ -16,7 +16,7 @@ class OutgoingSnapshot final : public grpc::ServerWriteReactor<proto::SnapshotPa
   OutgoingSnapshot(PeerService& service, std::string name);
   ~OutgoingSnapshot() override;
 
-  /// The snapshot is not touched any more when this returns; the peer is told that it has ended.
+  /// The snapshot is not accessed after this returns. The peer is notified that the transfer has ended.
   void drop_source();
 
   void OnWriteDone(bool ok) override;

@@ -57,7 +57,7 @@ class PeerChannel : public std::enable_shared_from_this<PeerChannel> {
   // mutex_ held.
   void make_stream();
   bool take_batch(proto::MessageBatch& batch);
-  // Of the stream.
+  // Called by the stream.
   void stream_ended(const grpc::Status& status, const grpc::ClientContext& context);
 
   const std::shared_ptr<Core> core_;

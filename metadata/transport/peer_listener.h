@@ -17,9 +17,9 @@
 
 namespace firn::metadata::transport {
 
-/// The metadata port. gRPC bounds neither its connections nor what it keeps of a message before anybody has looked at
-/// the call, so connections are taken here, and handed to it under watch: until a call has proven itself, one is a
-/// stranger's, and cut when it has been there or has sent more than `Strangers` allows.
+/// The metadata port. gRPC limits neither its connections nor the bytes that it buffers before a call is inspected. So
+/// this class accepts connections, passes them to gRPC and monitors them. Until a call authenticates, a connection is
+/// closed if it exceeds the time or byte limit in `Strangers`.
 ///
 /// Threads: `open`, `start` and `stop` not on an io thread; `proven` on any. Accepts on the first io thread.
 class PeerListener {
@@ -45,7 +45,7 @@ class PeerListener {
   using Time = std::chrono::steady_clock::time_point;
   struct Stranger {
     Endpoint remote;
-    int descriptor = -1;  ///< gRPC's, who may have closed it: what it leads to now, `inode` tells.
+    int descriptor = -1;  ///< Owned by gRPC, which may have closed it. `inode` detects reuse.
     ino_t inode = 0;
     Time since;
   };
@@ -54,10 +54,10 @@ class PeerListener {
   boost::asio::awaitable<void> pause(std::chrono::milliseconds time);
   Task<> end();
   void hand_over(int descriptor, const Endpoint& remote);
-  /// Whether one more stranger may come in. If not, those that have been here longest are cut.
+  /// Whether there is room for another unauthenticated connection. If not, closes the oldest ones.
   bool has_room();
   void look_soon();
-  bool look();  ///< Cuts those whose time or bytes are up. Whether any stranger is left.
+  bool look();  ///< Closes unauthenticated connections that exceed a limit. Returns whether any remain.
 
   Runtime& runtime_;
   const Strangers bounds_;

@@ -39,7 +39,7 @@ class PeerService final : public proto::Peer::CallbackService {
   Core& core() { return core_; }
 
  private:
-  /// The call's header, proven. Else what the call is refused with; the context has what the caller needs to know.
+  /// Authenticates the call and returns its header. On rejection, `context` carries the details for the caller.
   Result<AdmittedCall> admit(grpc::CallbackServerContext& context, const CallSubject& subject);
   Result<AdmittedCall> admit_member(grpc::CallbackServerContext& context, const CallSubject& subject);
 

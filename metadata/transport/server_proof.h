@@ -10,7 +10,7 @@
 
 namespace firn::metadata::transport {
 
-/// Whether the server that answers a stream has the cluster key. Its initial metadata has come.
+/// Whether the stream's server has the cluster key. Its initial metadata must have arrived.
 inline bool is_proven(const grpc::ClientContext& context, const Core& core, const CallHeader& call) {
   const auto& entries = context.GetServerInitialMetadata();
   const auto proof = entries.find(kProofEntry);

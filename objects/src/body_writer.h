@@ -14,7 +14,7 @@
 
 namespace firn::objects {
 
-/// A body that is where it should be and is what the client said: ready for its metadata commit.
+/// A body that is stored and verified, and ready for its metadata commit.
 struct StoredBody {
   metadata::BodyRef ref;
   std::uint64_t size_bytes = 0;
@@ -35,9 +35,9 @@ struct BodyPlace {
   WriteThrough cached = {};
 };
 
-/// Takes a body from its source: small ones into memory, others through an extent writer's own windows, hashed once on
-/// the way. Errc::bad_digest when it is not what `integrity` says; what was written by then is an orphan.
-/// The size and the checksum are those of the plaintext.
+/// Reads a body from its source, hashing it once: a small one into memory, others into an extent writer's windows.
+/// Errc::bad_digest if it does not match `integrity`, which leaves the written data as an orphan. The size and the
+/// checksum refer to the plaintext.
 Task<StoredBody> store_body(const BodyPlace& place, const Integrity& integrity, BodySource& source);
 
 /// The same without an ETag or a checksum, for a source that verifies its own bytes.

@@ -16,17 +16,17 @@ inline constexpr std::size_t kPartRunsMax = 2;
 /// command that names them stays far below its limit.
 inline constexpr std::size_t kCopySlicesMax = 10'000;
 
-/// What is copied of an object that was found. Both must outlive it.
+/// The range of a source object to copy. Both references must outlive it.
 struct SourceRange {
   const CopySource& source;
   const metadata::Object& found;
   ByteRange range;
 };
 
-/// Reads a range of a source and writes it anew: for a copy whose bucket is of another metadata group, which can't
-/// refer to these extents, for a source in a tier or with another kind of encryption, for one that would be of too many
-/// slices, and for a small part that would keep large extents. `kept` is computed on the way. Errc::source_changed when
-/// the source is no longer what was found. Memory: what a read and a write take.
+/// Copies a range by rewriting its data. Needed across metadata groups, which cannot share extents; for a source in a
+/// tier or with another kind of encryption; for a copy with too many slices; and for a small part that would pin large
+/// extents. Also computes the checksum `kept`. Errc::source_changed if the source has changed since its lookup. Memory:
+/// one reader and one writer.
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept);
 
 /// Whether a copy in one may refer to extents of the other.

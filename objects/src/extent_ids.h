@@ -14,11 +14,10 @@ namespace firn::objects {
 
 /// Names new extents: the process's write lease and a counter under it.
 ///
-/// A lease keeps what was written under it from being collected as orphans, so it is given up from time to time: after
-/// `extents_per_lease` names, or by `renew` once it is old, the next one is asked for. The old one is reported closed
-/// once nothing named by it is still being written, at the rotation after that. After an upload broke off it stays
-/// open for `late_append_max` more: what lands on a drive that has been swept for orphans stays there until all of the
-/// drive is swept again.
+/// An open lease protects its extents from the orphan sweep, so leases are rotated: after `extents_per_lease` ids, or
+/// by `renew` when old. The old lease is reported closed at the first rotation after its writes have ended. After an
+/// interrupted upload it stays open for another `late_append_max`, because an append that arrives after the sweep would
+/// stay until the drive's next full sweep.
 ///
 /// Threads: all calls from any io thread; a mutex is held for a few instructions, never across an await. Memory: the
 /// current lease and `kDrainingMax` old ones, however long it runs: a rotation that finds an old one drained closes it.
@@ -42,7 +41,7 @@ class ExtentIds {
   /// Leases that can't be closed yet after their rotation. One slow upload holds one; past this many, rotation waits
   /// and the current lease serves on.
   static constexpr std::size_t kDrainingMax = 8;
-  /// Uploads that broke off before their lease is given up. Each may have left up to 5 GiB behind.
+  /// A lease is rotated after this many interrupted uploads. Each may have left up to 5 GiB behind.
   static constexpr std::uint64_t kAbandonedMax = 16;
 
  private:
@@ -57,7 +56,7 @@ class ExtentIds {
   };
 
  public:
-  /// The right to write one extent. Kept until its metadata commit has returned (or was given up).
+  /// The right to write one extent. Held until its metadata commit returns or is abandoned.
   class Ticket {
    public:
     Ticket(ExtentIds& ids, Lease& lease, std::uint64_t counter);

@@ -20,8 +20,8 @@ namespace firn::objects {
 class OpenReads {
  public:
   using Time = std::chrono::steady_clock::time_point;
-  /// A reader counts for so long. 5 GiB at 1 MB/s take an hour and a half; and a client that takes a byte now and then
-  /// must not keep the space of all that is deleted meanwhile.
+  /// How long a reader delays reclamation. Reading 5 GiB at 1 MB/s takes 90 minutes, but a trickling client must not
+  /// pin the space of everything deleted meanwhile.
   static constexpr std::chrono::hours kAgeMax{4};
 
   void begin(metadata::GroupId group, std::uint64_t next_freed, Time now);

@@ -7,7 +7,7 @@
 
 namespace firn::objects {
 
-/// The slices that hold `range` of what `slices` hold. The range lies within them.
+/// The slices for `range` of the concatenated `slices`. The range must be in bounds.
 std::vector<metadata::Slice> cut(const std::vector<metadata::Slice>& slices, ByteRange range);
 
 /// An entity tag for bytes that are only referred to: 32 hexadecimal digits that name the very extents and offsets, so

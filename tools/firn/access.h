@@ -14,7 +14,7 @@
 
 namespace firn::cli {
 
-/// How to reach a server, as it was given on the command line. What is empty comes from where firnd takes it.
+/// The command-line flags for reaching a server. Empty ones fall back to firnd's configuration sources.
 struct AccessFlags {
   std::string endpoint;             ///< --endpoint
   std::string data;                 ///< --data

@@ -71,7 +71,7 @@ class Arguments {
 
   /// The reference stays valid while other options are declared.
   Value& declare(std::string_view name) { return values_[name]; }
-  /// Adds a command's options to the global ones. One that has the name of a global option hides it.
+  /// Adds a command's options to the global ones. A command option hides a global option of the same name.
   void merge(Arguments own) { globals_ = std::exchange(values_, std::move(own.values_)); }
 
   bool flag(std::string_view name) const { return at(name).flag; }

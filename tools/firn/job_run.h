@@ -20,7 +20,7 @@ struct JobRequest {
   std::string name;
   AdminClient::Parameters parameters = {};
   bool attach = false;
-  std::string path = {};  ///< Of the POST that starts the job. Empty: "jobs/NAME".
+  std::string path = {};  ///< The path of the POST that starts the job. Empty: "jobs/NAME".
   std::string body = {};
 };
 

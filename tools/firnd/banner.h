@@ -10,7 +10,7 @@
 
 namespace firn::server {
 
-/// What a start has to say to whoever watches it.
+/// The facts shown in the startup banner.
 struct Started {
   bool first_start = false;
   erasure::Shape shape;

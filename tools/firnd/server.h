@@ -13,8 +13,8 @@ namespace firn::server {
 
 /// The whole of firnd in one object: runtime, drives, metadata, volumes, store and gateway.
 ///
-/// Threads: `start`, `reopen_access_log`, `stop` and the destructor from the main thread.
-/// Durability: what was answered is on the drives at every moment; `stop` only makes the next start quicker.
+/// Threads: `start`, `reopen_access_log`, `stop` and the destructor from the main thread. Durability: acknowledged
+/// writes are always on the drives; `stop` only speeds up the next start.
 class Server {
  public:
   /// Returns when requests are answered, which in a cluster may wait for other nodes; Errc::cancelled when `stopping`

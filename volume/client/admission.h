@@ -14,7 +14,7 @@
 
 namespace firn::volume {
 
-/// One count of payload memory over all io threads. Who finds it used up waits in line behind the others of its thread.
+/// A payload memory budget shared by all io threads. When it is exhausted, callers wait in a FIFO queue per thread.
 ///
 /// Threads: `take` and `try_take` on any io thread; a reservation may end on any thread.
 /// Memory: never grants more than the bound, except that one request larger than the whole bound is cut to it.
@@ -58,7 +58,7 @@ class Admission : public std::enable_shared_from_this<Admission> {
  private:
   struct Waiter;
   struct alignas(64) Line {      // One per io thread, on a cache line of its own.
-    std::list<Waiter*> waiters;  // Of its thread alone.
+    std::list<Waiter*> waiters;  // Accessed only by its thread.
     std::atomic<std::uint32_t> length{0};
     std::atomic<bool> wake_posted{false};
   };

@@ -18,8 +18,8 @@
 
 namespace firn::volume {
 
-/// What all writers and readers of one client share. They own it together, so that work still under way when the client
-/// goes can end.
+/// State shared by all writers and readers of one client. They own it jointly, so that work in flight can finish after
+/// the client is destroyed.
 ///
 /// Threads: any io thread; `connect`, `install_map` and `map` from anywhere. Each io thread works on its own copy of
 /// the view and looks at one shared number to learn that it is old, so threads don't contend.
@@ -33,7 +33,7 @@ class Core : public std::enable_shared_from_this<Core> {
   void install_map(std::shared_ptr<const ClusterMap> map);
   void avoid(std::set<DriveIndex> drives);
   std::shared_ptr<const ClusterMap> map() const;
-  /// No event is told any more: whoever would hear it is about to go.
+  /// Disables events, because their receiver is about to be destroyed.
   void silence() { silent_.store(true); }
 
   /// The calling io thread's newest view. Copy the pointer to keep the view over a suspension.
@@ -41,19 +41,19 @@ class Core : public std::enable_shared_from_this<Core> {
   /// False when no map newer than `version` came before `deadline`.
   boost::asio::awaitable<bool> wait_for_map(std::uint64_t version, SteadyTime deadline);
 
-  /// Of the calling io thread.
+  /// The calling io thread's executor.
   boost::asio::io_context::executor_type executor() { return here().io->get_executor(); }
   ReadHealth& health() { return here().health; }
   SlowWatch& slow_watch() { return *here().slow_watch; }
 
   Admission& admission() { return *admission_; }
   Admission& read_budget() { return *read_budget_; }
-  /// For going around slow drives while readers whose clients have stalled hold the read budget. Only for what somebody
-  /// waits for: it is given back as soon as the other drives have answered.
+  /// The budget for bypassing slow drives while stalled readers hold the read budget. Used only for data that a caller
+  /// is waiting for, and released as soon as the other drives respond.
   Admission& detour_budget() { return *detour_budget_; }
   const Client::Options& options() const { return options_; }
 
-  /// Tells that a drive which the map has as in failed; what a drive that is out answers is no news.
+  /// Reports the failure of a drive that is in. Errors from drives that are out are ignored.
   void drive_failed(DriveIndex drive, const Error& failure);
   void record_damaged(const DamagedRecord& record);
 
@@ -99,7 +99,7 @@ class Core : public std::enable_shared_from_this<Core> {
   mutable std::mutex mutex_;
   std::shared_ptr<const View> newest_;        // GUARDED_BY(mutex_)
   bool has_map_ = false;                      // GUARDED_BY(mutex_)
-  std::atomic<std::uint64_t> generation_{1};  // Of newest_; written under the mutex.
+  std::atomic<std::uint64_t> generation_{1};  // The generation of newest_. Written under the mutex.
 
   std::vector<FullDrive> full_drives_;           // GUARDED_BY(mutex_)
   std::atomic<SteadyTime> none_is_full_from_{};  // Written under the mutex; spares writers taking it.

@@ -19,7 +19,7 @@ inline ByteRange whole_blocks(ByteRange range) {
   return {offset, round_up_to_page(range.end()) - offset};
 }
 
-/// What every record of an extent has in common.
+/// The properties common to all records of an extent.
 struct Extent {
   Extent(ExtentId extent_id, SetId set_id, erasure::Shape set_shape, std::uint64_t length)
       : id(extent_id), set(set_id), shape(set_shape), geometry(length, set_shape) {}

@@ -35,14 +35,14 @@ class PieceReader final : public ExtentReader {
   Task<> wait_for_set(SetId set);
   /// The piece's bytes are there, read or rebuilt.
   Task<> arrival(Piece& piece);
-  /// A share of the read budget for the piece, which is shortened when there is none for the first. Nothing when it has
-  /// to wait for those before it.
+  /// Reserves read budget for the piece. The first piece is shortened if the budget is exhausted. Nothing if the piece
+  /// must wait for earlier ones.
   std::optional<Admission::Reservation> admit(Plan& plan);
 
   std::shared_ptr<Core> core_;
   const std::vector<ExtentPart> parts_;
   std::size_t part_ = 0;           // The next piece's part,
-  std::uint64_t part_offset_ = 0;  // and how much of its range lies before that piece.
+  std::uint64_t part_offset_ = 0;  // The next piece's offset in that part's range.
 
   std::deque<Ahead> pieces_;       // In order; the front one is the caller's while handed_over_.
   std::uint64_t ahead_bytes_ = 0;  // Memory of pieces_.

@@ -25,7 +25,7 @@ class StripeWriter final : public ExtentWriter {
 
  private:
   void drop_memory();
-  /// Answers `reason` once whoever tries again can be given other drives.
+  /// Returns `reason` once a retry could get other drives.
   boost::asio::awaitable<Error> give_up(Error reason);
   Task<> begin_stripe();
   Task<Admission::Reservation> stripe_memory(std::uint64_t bytes);
@@ -60,27 +60,27 @@ class StripeWriter final : public ExtentWriter {
   std::shared_ptr<Core> core_;
   const Extent extent_;
   const BucketId owner_;
-  // Shared with appends and syncs, which may outlive a writer that is given up.
+  // Shared with appends and syncs, which may outlive an abandoned writer.
   std::shared_ptr<Flight> flight_;
 
   std::uint64_t position_ = 0;  // Bytes of the extent accepted.
   std::uint32_t stripe_ = 0;
   std::uint8_t shard_ = 0;
-  std::uint32_t filled_ = 0;    // Of the current chunk.
-  std::uint32_t digested_ = 0;  // Of these, whole blocks.
+  std::uint32_t filled_ = 0;    // Bytes in the current chunk.
+  std::uint32_t digested_ = 0;  // How many of them are checksummed, in full blocks.
   bool in_stripe_ = false;      // Its parity memory is at hand.
   bool whole_stripe_ = false;   // One reservation covers all records of the stripe.
   RecordMemory chunk_;
-  // Those before `chunk_` that are not in the parity yet; sent already, so shared with their appends.
+  // Chunks before `chunk_` that are not in the parity yet. Already sent, so shared with their appends.
   boost::container::static_vector<std::shared_ptr<RecordMemory>, erasure::Codec::kGroupMax - 1> group_;
   std::vector<RecordMemory> parity_;
-  std::uint32_t parity_digested_ = 0;  // Of each: whole blocks.
+  std::uint32_t parity_digested_ = 0;  // Checksummed bytes per parity chunk, in full blocks.
   std::array<const std::byte*, erasure::Codec::kGroupMax - 1 + erasure::kParityShardsMax> alongside_{};
   struct Held {
     std::shared_ptr<RecordMemory> record;
     std::uint8_t shard;
   };
-  std::vector<Held> held_;  // Of a small extent: sent together by `finish`.
+  std::vector<Held> held_;  // A small extent's records, which `finish` sends together.
   Buffer body_;             // A copy of their data, after they have failed.
 };
 

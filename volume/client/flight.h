@@ -37,13 +37,13 @@ class Flight : public std::enable_shared_from_this<Flight> {
   trace::Context& traced() { return traced_; }
   const erasure::Codec& codec() const { return start_->codec(extent_.shape); }
 
-  /// Appends one record. Its header page is complete but for the epoch. Whoever else holds on to it may read its
-  /// payload meanwhile, and must `let_go` of it.
+  /// Appends one record, whose header page is complete except for the epoch. Other owners may read its payload
+  /// meanwhile, and must release it with `let_go`.
   void start_append(std::shared_ptr<RecordMemory> record, RecordPlace place, After after);
-  /// Of the last one who held it, the memory is given back.
+  /// Drops a reference. The last one releases the memory.
   void let_go(std::shared_ptr<RecordMemory> record);
-  /// Syncs each drive that holds records of `shards`, once: those sent here, or, of a shard of which none was sent,
-  /// those that were there before.
+  /// Syncs each drive with records of `shards` once. These are the records sent by this flight or, for a shard with
+  /// none sent, the existing ones.
   void start_syncs(erasure::ShardMask shards);
   /// Shards of which a record is not, or may not be, on its drive.
   erasure::ShardMask lost() const { return lost_; }
@@ -62,8 +62,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
   /// must not lose the one it lives on.
   void keep_spare(bool keep);
   RecordMemory take_spare() { return std::exchange(spare_, {}); }
-  /// Of what records give back from now on, up to so many bytes stay reserved: a writer between two stripes must not
-  /// be refused because others wait.
+  /// Keeps up to `bytes` of the memory that records release from now on, so that a writer is not rejected between two
+  /// stripes because others are waiting.
   void keep_reserved(std::uint64_t bytes);
   std::uint64_t reserved_bytes() const { return reserved_.bytes(); }
   /// No more is kept.
@@ -72,10 +72,10 @@ class Flight : public std::enable_shared_from_this<Flight> {
   /// Why going on makes no sense: a full drive, or too many failed.
   std::optional<Error> hopeless() const;
   enum class Verdict : std::uint8_t { safe, failed_drive_still_in, too_few };
-  /// Waits, if drives failed, for the map that has them out: whoever tries again before it is given the same ones. Ends
-  /// after `fence_wait` at the latest, and at once when a drive is full. What the last map says of the extent.
+  /// Waits for a map that marks any failed drives out, since an earlier retry would get the same drives. Waits at most
+  /// `fence_wait`, and not at all if a drive is full. Returns the extent's verdict under the latest map.
   boost::asio::awaitable<Verdict> failed_drives_out();
-  /// After `all_ended`: waits for `failed_drives_out`, then says what the commit may say.
+  /// Call after `all_ended`. Waits for `failed_drives_out`, then returns the extent's description for the commit.
   Task<WrittenExtent> settle();
   /// Whether the newest view has another set that could take the extent.
   bool has_other_set();
@@ -85,19 +85,20 @@ class Flight : public std::enable_shared_from_this<Flight> {
     DriveService* service = nullptr;
     SetEpoch epoch;
   };
-  /// Where a shard goes on after its place has moved in the midst of the extent.
+  /// The drive on which a shard continues if its slot moves during the write.
   struct Onward {
     std::shared_ptr<const View> view;  // Its services are those of the first record sent there.
     DriveIndex drive;
     DriveService* service() const { return view->service(drive); }
   };
   Result<Target> target(std::uint8_t shard);
-  /// The shard's place is still the drive it began with, and that drive is in. False for good once records have
-  /// gone on to another drive, even if the place returns.
+  /// Whether the shard's slot is still on its original drive, and that drive is in. Permanently false once records have
+  /// gone to another drive, even if the slot moves back.
   bool place_is_in(const View& view, std::uint8_t shard) const;
-  /// The drive it began with is the one its place moves, or has moved, from, and what was written there counts.
+  /// Whether the slot is moving or has moved off the original drive, and the records written there still count.
   bool place_has_moved(const View& view, std::uint8_t shard) const;
-  /// That move is done: the drive it began with may go, and no map need say so. Repair finds what came along.
+  /// Whether that move is done. The original drive may then vanish without a map change. Repair finds the copied
+  /// records.
   bool has_left(const View& view, std::uint8_t shard) const;
   bool counts(const View& view, std::uint8_t shard) const {
     return place_is_in(view, shard) || place_has_moved(view, shard);
@@ -119,8 +120,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
 
   // Shared because appends may outlive the client.
   std::shared_ptr<Core> core_;
-  // Drives and services stay those of the beginning: a sync of a reopened drive says nothing of what its predecessor
-  // had not flushed.
+  // The flight keeps its initial drives and services: a sync of a reopened drive does not cover unflushed writes from
+  // before the reopening.
   std::shared_ptr<const View> start_;
   Extent extent_;
   trace::Context traced_;
@@ -129,10 +130,10 @@ class Flight : public std::enable_shared_from_this<Flight> {
 
   erasure::ShardMask begun_ = 0;  // A record was sent to drives_[shard].
   erasure::ShardMask lost_ = 0;
-  erasure::ShardMask fenced_ = 0;    // Of these, a map has had the drive out: they may be left out.
+  erasure::ShardMask fenced_ = 0;    // Lost shards whose drive was marked out. They may be omitted.
   bool map_is_late_ = false;         // The last wait for one was in vain: what is hopeless waits no longer.
   bool has_resent_in_vain_ = false;  // That time counts against `fence_wait`.
-  std::string cause_;                // Of the first loss that a drive is to blame for.
+  std::string cause_;                // The first loss caused by a drive.
   std::optional<SetEpoch> epoch_;    // The lowest a record was appended under.
   std::optional<Error> failure_;     // Ends the write whatever the other drives do.
   std::size_t under_way_ = 0;

@@ -19,7 +19,7 @@ struct RebuiltBlocks {
   Buffer bytes{};  // Empty until then.
 };
 
-/// What one reader has under way or still holds, so that pieces of one stripe share it.
+/// One reader's pending and retained shard reads, which the pieces of a stripe share.
 class LiveReads {
  public:
   std::shared_ptr<ShardRead> find(const RecordKey& key, ByteRange blocks) const;
@@ -27,7 +27,7 @@ class LiveReads {
 
   using Rebuilds = std::vector<std::shared_ptr<RebuiltBlocks>>;
   std::shared_ptr<RebuiltBlocks> expect_rebuilt(const RecordKey& key, ByteRange blocks);
-  /// What is still expected of the same blocks of `key`'s stripe: one pass over the k others makes it all.
+  /// The pending rebuilds of the same blocks of `key`'s stripe. One pass over k other shards computes them all.
   Rebuilds rebuilds_beside(const RecordKey& key, ByteRange blocks) const;
 
   /// The parent of the spans of new reads.
@@ -54,10 +54,10 @@ class Piece {
   /// Asks the shard's own drive, or, when that is known to be out or slow, the others at once. Where there is no memory
   /// for these, `step` does it.
   void start(LiveReads& live, const std::shared_ptr<Event>& done) { begin(live, done, false); }
-  /// Looks at what has come and asks further shards when it does not suffice. Only for a piece that is waited for.
+  /// Checks the completed reads, and reads more shards if needed. Only for a piece that the caller is waiting for.
   Step step(LiveReads& live, const std::shared_ptr<Event>& done);
 
-  /// When the oldest read that is waited for outlives the patience.
+  /// The time at which the oldest awaited read becomes overdue.
   std::optional<Time> slow_after() const;
   /// Goes around reads that have outlived it, if the hedge budget allows.
   void look_for_slow_reads();
@@ -74,13 +74,13 @@ class Piece {
  private:
   struct Sources {
     erasure::ShardMask good = 0;
-    unsigned coming = 0;  // Pending and not given up on.
+    unsigned coming = 0;  // Pending and not abandoned.
     bool pending = false;
   };
   void begin(LiveReads& live, const std::shared_ptr<Event>& done, bool awaited);
   Sources look();
   bool given_up(const ShardRead& read) const { return hedging_ && read.is_overdue(); }
-  /// The part of the wanted blocks that the shard stores; what lies past it is zeros.
+  /// The part of the wanted blocks that the shard stores. The rest is zeros.
   ByteRange stored_part(std::uint8_t shard) const;
   std::optional<unsigned> cost(std::uint8_t shard, const View& view, const LiveReads& live) const;
   std::optional<std::uint8_t> cheapest(const View& view, const LiveReads& live) const;

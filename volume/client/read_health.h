@@ -23,7 +23,7 @@ class ReadHealth {
 
   void started();
   void finished(DriveIndex drive, Clock::duration took);
-  /// A read of the drive has outlived the patience; it is `settled` once it returns at last.
+  /// Reports an overdue read of the drive. Call `settled` when it finally completes.
   void overdue(DriveIndex drive);
   void settled(DriveIndex drive);
 
@@ -41,7 +41,7 @@ class ReadHealth {
   using Micros = std::chrono::duration<float, std::micro>;
   static constexpr std::size_t kRecent = 9;
   struct Drive {
-    std::array<Micros, kRecent> recent{};  ///< What its last reads took, in no order.
+    std::array<Micros, kRecent> recent{};  ///< Recent read latencies, unordered.
     std::size_t reads = 0;
     Micros typical{};  ///< The median of these, of two the lower: one read that took long says little.
     unsigned stuck = 0;
@@ -54,7 +54,7 @@ class ReadHealth {
 
   std::vector<Drive> drives_;
   Clock::duration patience_{kPatienceMin};
-  Micros slow_{kSlowMin};  ///< What is typical of a drive that should be avoided.
+  Micros slow_{kSlowMin};  ///< The typical latency from which a drive is avoided.
   unsigned finished_since_learned_ = 0;
   double hedges_ = kHedgesMax;
 

@@ -31,11 +31,11 @@ struct RecordPlace {
   std::uint8_t shard = 0;
 };
 
-/// Makes the header page one that says nothing yet: checksums of blocks may be filled in as they come.
+/// Resets the header page, so that block checksums can be filled in incrementally.
 void clear_header(RecordMemory& record);
-/// Says in the header which record it is. The drive adds where it lies.
+/// Writes the record's identity into the header. The drive adds its location.
 void name_record(RecordMemory& record, const Extent& extent, RecordPlace place, BucketId owner);
-/// Both, and the checksums: for a payload that is in place and zero-filled to whole blocks.
+/// Does both, and computes the checksums. The payload must be complete and zero-padded to full blocks.
 void fill_header(RecordMemory& record, const Extent& extent, RecordPlace place, BucketId owner);
 
 /// The request that appends it under `epoch`.

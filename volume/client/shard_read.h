@@ -17,8 +17,8 @@ namespace firn::volume {
 
 /// Whole blocks of one record, being read from its drive and verified when they are looked at.
 ///
-/// Threads: one io thread. Shared by the pieces that need it and by the read itself: one that nobody waits for any more
-/// keeps its memory until the drive answers.
+/// Threads: one io thread. Owned by the pieces that need it and by the read itself, so an abandoned read keeps its
+/// memory until the drive responds.
 class ShardRead : public std::enable_shared_from_this<ShardRead> {
  public:
   enum class State : std::uint8_t { pending, unchecked, good, bad };
@@ -31,13 +31,13 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
     std::optional<DriveIndex> from = std::nullopt;  ///< Unset: where the map has it.
   };
 
-  /// Starts reading from the drive that has the record's place in `view`, or had it before a move. `done` is signalled
-  /// when it has answered.
+  /// Starts reading from the drive that has the record's slot in `view`, or had it before a move. Signals `done` on
+  /// completion.
   static std::shared_ptr<ShardRead> start(std::shared_ptr<Core> core, std::shared_ptr<const View> view,
                                           const Request& request, std::shared_ptr<Event> done,
                                           const trace::Context& traced = {});
 
-  /// Verifies an answer that has come, once: identity, geometry and every block. Tells the client's owner of damage.
+  /// Verifies a completed read once: identity, geometry and every block. Reports damage to the client's owner.
   State check();
 
   const RecordKey& key() const { return request_.key; }
@@ -48,16 +48,15 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   bool is_good() const { return state_ == State::good; }
   bool is_bad() const { return state_ == State::bad; }
   bool is_overdue() const { return overdue_; }
-  /// The read has outlived the patience: the drive's other reads shall know.
+  /// Marks the read overdue, so that other reads know the drive is slow.
   void mark_overdue();
 
-  /// Of a good read: bytes of `range`, which must be covered. The memory to rebuild from.
+  /// After a good read: the bytes of `range`, which must be covered. Also the input for rebuilding.
   MutableBytes bytes(ByteRange range);
   const RecordHeader& header() const;
-  /// Of a bad read.
+  /// The error of a bad read.
   const Error& failure() const { return answer_.error(); }
-  /// Tells that the record should be rebuilt, once. A shard that is merely absent is told by who knows the extent
-  /// lives.
+  /// Reports the record for repair, once. An absent shard is reported only by a caller that knows the extent is live.
   void report_missing();
 
  private:
@@ -85,8 +84,8 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   Result<RecordBytes> answer_;
 };
 
-/// Waits until all reads (null ones aside) have answered, or half a minute has passed: nobody waits for scrub and
-/// repair, but neither may one hanging drive stop them. What has not answered by then stays pending.
+/// Waits up to 30 seconds for all non-null reads. Scrub and repair are not urgent, but one hung drive must not stop
+/// them. Reads that have not completed stay pending.
 boost::asio::awaitable<void> wait_for_answers(Core& core, std::span<const std::shared_ptr<ShardRead>> reads,
                                               Event& done);
 

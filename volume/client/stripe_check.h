@@ -9,7 +9,7 @@
 
 namespace firn::volume {
 
-/// All shards of one stripe, read whole: what repair and scrub look at.
+/// All shards of one stripe, read in full for repair and scrub.
 ///
 /// Memory: k+m chunks, and as many again for shards that are rebuilt or compared.
 class StripeCheck {
@@ -19,13 +19,13 @@ class StripeCheck {
 
   /// Reads every shard that a drive holds; each record is verified by its own checksums.
   boost::asio::awaitable<void> read();
-  /// Until there are k, looks for the others on drives that the map does not have them on: one that was away for long
-  /// returns with what others were given since.
+  /// Searches drives other than the mapped ones until k shards are found. A drive that was down for long may return
+  /// with shards whose slots were reassigned.
   boost::asio::awaitable<void> search();
   erasure::ShardMask good() const { return good_; }
-  /// Those among them that were found elsewhere.
+  /// The good shards that were found on other drives.
   erasure::ShardMask strays() const { return strays_; }
-  /// Whether every drive that answered denies having the record, and at least k answered.
+  /// Whether at least k drives responded, and none of them has the record.
   bool gone() const;
 
   /// As the records name it.
@@ -38,7 +38,7 @@ class StripeCheck {
   Result<> rebuild(erasure::ShardMask wanted);
   /// A rebuilt chunk, as long as every chunk of the stripe.
   ByteView rebuilt(std::uint8_t shard) const { return rebuilt_[shard].view(); }
-  /// Whether the drive's record of a rebuilt shard is bad, missing, or other than what the others say it should be.
+  /// Whether the drive's record of a rebuilt shard is corrupt, missing, or different from the rebuilt data.
   bool differs(std::uint8_t shard);
   std::uint32_t stored_bytes(std::uint8_t shard) const { return extent_.geometry.stored_bytes(stripe_, shard); }
 
@@ -46,7 +46,7 @@ class StripeCheck {
   struct Wanted {
     std::uint8_t shard = 0;
     std::uint32_t bytes = 0;                        ///< 0: the header alone.
-    std::optional<DriveIndex> from = std::nullopt;  ///< As of ShardRead; one that `view` has a service for.
+    std::optional<DriveIndex> from = std::nullopt;  ///< See ShardRead. `view` must have a service for it.
   };
   std::shared_ptr<ShardRead> start_read(std::shared_ptr<const View> view, const Wanted& wanted,
                                         std::shared_ptr<Event> done);

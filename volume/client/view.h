@@ -16,8 +16,8 @@ namespace firn::volume {
 /// The drives on which one shard's records may be.
 using Sources = boost::container::static_vector<DriveIndex, 2>;
 
-/// What one io thread knows of the cluster: the map, who answers for each drive, and what follows from both.
-/// Immutable: a change makes another.
+/// One io thread's view of the cluster: the map, each drive's service, and derived data. Immutable: a change creates a
+/// new view.
 class View {
  public:
   View(std::shared_ptr<const ClusterMap> map, std::vector<std::shared_ptr<DriveService>> services,
@@ -30,17 +30,17 @@ class View {
 
   /// Null when the drive is absent. Lives as long as the view.
   DriveService* service(DriveIndex drive) const;
-  /// Where the shard's records are read: its drive, and the one it moves from; those that are in come first, absent
-  /// ones are left out.
+  /// The drives to read the shard from: its own and the source of a move. Drives that are in come first, and absent
+  /// ones are omitted.
   Sources sources(const StripeSet& set, std::uint8_t shard) const;
   /// Null when the map has no such set, or one whose members don't fit its shape.
   const StripeSet* find_set(SetId id) const;
-  /// Of a shape that some set of the map has.
+  /// Some set in the map must have `shape`.
   const erasure::Codec& codec(erasure::Shape shape) const;
 
-  /// Whose write quorum can be met; those with every drive in come first. Open sets of which no drive that is in is
-  /// absent; if there are none, closed ones of that kind; if there are none either, open ones.
-  /// Sets with an avoided drive are left out if there are others.
+  /// The sets that can meet their write quorum, starting with those whose drives are all in. Prefers open sets in which
+  /// no drive that is in is absent, then closed sets of that kind, then any open set. Sets with an avoided drive are
+  /// omitted if there are others.
   const std::vector<const StripeSet*>& writable_sets() const { return writable_; }
   /// How many of `writable_sets` have every drive in.
   std::size_t whole_sets() const { return whole_sets_; }

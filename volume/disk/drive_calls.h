@@ -22,18 +22,18 @@
 
 namespace firn::volume {
 
-/// Calls of one drive that block: questions to its index, and what is done with names. They wait on spare threads, a
-/// few at a time: a drive that hangs takes no thread from others, and whoever waits for it is told so in the end.
-/// Patience begins anew with each sign that the drive is busy, not silent: for a call in line, that another returned;
-/// for one under way, that a write was answered. Reads are none, since a frozen file system goes on to answer them.
+/// Runs one drive's blocking calls, such as index lookups and directory operations, on spare threads, a few at a time.
+/// A hung drive thus takes no threads from other drives, and its callers time out. Progress restarts the timeout: for a
+/// queued call, the return of another call; for a running call, a completed write. Reads do not count, because a frozen
+/// file system still serves them.
 ///
 /// Threads: any io thread.
 class DriveCalls {
  public:
   explicit DriveCalls(std::chrono::milliseconds patience = kDrivePatience) : patience_(patience) {}
 
-  /// Resumes on the caller's executor, also when `work` throws or the caller is cancelled meanwhile.
-  /// Errc::request_timeout when the drive does not answer: `work` goes on alone, so it must own all that it touches.
+  /// Resumes on the caller's executor, even if `work` throws or the caller is cancelled. Errc::request_timeout if the
+  /// drive does not respond. `work` then keeps running, so it must own everything that it uses.
   template <class T>
   Task<T> run(std::function<Result<T>()> work) {
     return run(std::move(work), patience_);
@@ -41,14 +41,14 @@ class DriveCalls {
   template <class T>
   Task<T> run(std::function<Result<T>()> work, std::chrono::milliseconds patience);
 
-  /// From now on `lock` is held for as long as anything is under way, also if nobody waits for it: what a drive does
-  /// late must not meet the next who opens it.
+  /// Holds `lock` while any call is in flight, even an abandoned one, so that late I/O cannot interfere with the
+  /// drive's next opener.
   void keep(const std::shared_ptr<void>& lock) { lock_ = lock; }
   std::shared_ptr<void> lock() const { return lock_.lock(); }
-  /// Told of each call that is given up. Set before the drive is shared.
+  /// Sets the callback for abandoned calls. Call before the drive is shared.
   void on_silence(std::function<void(const Error&)> tell) { tell_ = std::move(tell); }
 
-  /// A read, write or flush. How many there were without an answer; those that are given up stay among them.
+  /// Counts a read, write or flush. Returns how many were already outstanding, including abandoned ones.
   unsigned begin_request() { return unanswered_++; }
   void end_request(bool changes) {
     --unanswered_;
@@ -79,7 +79,7 @@ template <class T>
 Task<T> DriveCalls::run(std::function<Result<T>()> work, std::chrono::milliseconds patience) {
   struct Call {
     std::atomic<bool> begun{false};
-    std::atomic<bool> settled{false};  ///< By the drive's answer, or because nobody waits for it any more.
+    std::atomic<bool> settled{false};  ///< Set when the call completes or is abandoned.
     std::optional<Result<T>> result;
     std::exception_ptr thrown;
   };
@@ -101,7 +101,7 @@ Task<T> DriveCalls::run(std::function<Result<T>()> work, std::chrono::millisecon
     } catch (...) {
       thrown = std::current_exception();
     }
-    work = nullptr;  // What it owned is gone before the caller goes on.
+    work = nullptr;  // Destroy the captures before the caller resumes.
     lock = nullptr;
     if (call->settled.exchange(true)) return;
     boost::asio::post(caller, [call, &answered, thrown, result = std::move(result)]() mutable {

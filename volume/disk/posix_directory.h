@@ -7,7 +7,7 @@
 #include "firn/base/result.h"
 #include "firn/volume/disk.h"
 
-/// What a Disk does with names and small files. Every call may block: they run on the blocking pool.
+/// A Disk's directory and small-file operations. Every call may block, so they run on the blocking pool.
 namespace firn::volume::posix {
 
 /// `errno` as our Error: ENOENT not_found, ENOSPC and EDQUOT drive_full, EMFILE, ENFILE, ENOMEM and ENOBUFS

@@ -21,8 +21,8 @@
 
 namespace firn::volume {
 
-/// Unanswered requests of one drive that an io thread hands over itself: threads of the kernel do it for those beyond.
-/// A disk's queue has 64 places or more, of which a large request takes several, and who finds it full sleeps.
+/// The most outstanding requests per drive that an io thread submits inline. Kernel workers submit the rest. A disk's
+/// queue has at least 64 slots, a large request takes several, and a submitter sleeps if it is full.
 inline constexpr unsigned kHandedOverMax = 24;
 
 /// One io_uring, served by one io thread.
@@ -43,10 +43,10 @@ class UringLoop {
   UringLoop(const UringLoop&) = delete;
   UringLoop& operator=(const UringLoop&) = delete;
 
-  /// Queues the request that `prepare(sqe)` describes; yields what the kernel answers: a count or -errno. -ETIME when
-  /// the drive has answered neither it nor others of its kind for `patience`: the request's memory, and the lock of its
-  /// drive, are held until it has.
-  /// Coroutines must run on the io_context itself (no strand): they are resumed from the loop directly.
+  /// Queues the request that `prepare(sqe)` describes, and yields the kernel's result: a count or -errno. -ETIME if the
+  /// drive completes no request of this kind within `patience`. The request's memory and the drive's lock are then held
+  /// until it completes. Coroutines must run directly on the io_context, without a strand, because the loop resumes
+  /// them inline.
   template <class Prepare>
   boost::asio::awaitable<std::int32_t> request(DriveCalls& drive, Prepare prepare) {
     Completion completion;
@@ -81,7 +81,7 @@ class UringLoop {
   /// The region that `memory` lies in, if the kernel has pinned it for this ring.
   std::optional<int> pinned_region(const std::byte* memory);
   bool pin(std::size_t region);
-  /// A free submission entry; submits what is queued when there is none. Schedules the submission.
+  /// Returns a free submission entry, first submitting the queue if it is full. Schedules the submission.
   io_uring_sqe* next_entry();
   void submit();
   void await_events();

@@ -17,7 +17,7 @@
 
 namespace firn::volume {
 
-/// A name that is being looked up, or has been. It tells nobody, since its thread may outlast whoever would hear it.
+/// A pending or completed DNS lookup. It has no callback, because its thread may outlive the requester.
 ///
 /// Threads: any. Shared with its own thread.
 class NameLookup {
@@ -37,7 +37,7 @@ class NameLookup {
   std::optional<Answer> answer_;
 };
 
-/// What every connection to one peer needs to know. The address may change while connections are being made.
+/// The settings shared by all connections to one peer. The address may change while they are connecting.
 ///
 /// Threads: any.
 class Dial {
@@ -50,8 +50,8 @@ class Dial {
   NodeId node() const { return node_; }
   PeerAddress address() const;
   void set_address(PeerAddress peer);
-  /// Attempts share a look-up for as long as one has time. Then another begins, which may be asked of another name
-  /// server, but few are under way when none ends.
+  /// Connection attempts share a lookup for the length of one attempt. Then a new one starts, which may reach another
+  /// name server. Only a few hung lookups can accumulate.
   std::shared_ptr<const NameLookup> look_up(const std::string& host) const;
   /// The cluster key for the next handshake.
   const std::string& key() const { return uses_accepted_key_ ? options_.identity.accepted_key : options_.identity.key; }
@@ -70,7 +70,7 @@ class Dial {
   mutable std::vector<std::shared_ptr<NameLookup>> lookups_;  ///< Without an answer.
 };
 
-/// A connection that is made. What the peer has sent since is in the reader already.
+/// An established connection. The reader already holds any bytes received after the handshake.
 struct Dialled {
   std::unique_ptr<wire::Channel> channel;
   std::unique_ptr<wire::FrameReader> reader;
@@ -86,7 +86,7 @@ class DialAttempt {
   DialAttempt(const DialAttempt&) = delete;
   DialAttempt& operator=(const DialAttempt&) = delete;
 
-  /// A channel on which the peer has proven who it is. `watch`: it is to tell which drives it serves.
+  /// Connects and authenticates the peer. With `watch`, the peer reports which drives it serves.
   Task<Dialled> run(bool watch);
   /// `run` fails soon.
   void cancel();

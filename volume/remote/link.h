@@ -22,7 +22,7 @@
 
 namespace firn::volume {
 
-/// One request and its answer. Lives in the frame of the coroutine that asks.
+/// One request and its response. Lives in the calling coroutine's frame.
 class Call final : public wire::Outgoing {
  public:
   explicit Call(wire::FrameKind kind) : kind_(kind) {}
@@ -31,7 +31,7 @@ class Call final : public wire::Outgoing {
   const Result<>& outcome() const { return outcome_; }
   ByteView body() const { return {body_.data(), body_.size()}; }
   Buffer take_payload() { return std::move(payload_); }
-  /// After a refusal: it may be asked once more. Its time has gone on.
+  /// Resets a rejected call for a retry. Its timeout keeps running.
   void begin_again();
 
   void written() override;
@@ -53,8 +53,8 @@ class Call final : public wire::Outgoing {
   Buffer payload_;
 };
 
-/// The calls of a connection that have no answer yet, by the numbers they travel under. A number comes again only after
-/// 65,536 calls in its place, so a late answer finds nobody instead of somebody else.
+/// A connection's outstanding calls by request number. A number is reused only after 65,536 calls in its slot, so a
+/// late response does not match the wrong call.
 class CallTable {
  public:
   std::uint32_t add(Call& call);
@@ -79,12 +79,12 @@ class CallTable {
 class Link : public std::enable_shared_from_this<Link> {
  public:
   enum class Loss : std::uint8_t {
-    ended,    ///< By the peer, or by what is between.
+    ended,    ///< Closed by the peer or the network.
     silent,   ///< Nothing is heard on it any more.
     refused,  ///< None can be made: nobody listens there.
   };
   struct Watch {
-    /// Up with what the peer serves, told again whenever the peer says it; or lost.
+    /// `seen` receives the peer's drives on connection and with each later report. `lost` reports a disconnection.
     std::function<void(const std::vector<wire::ServedDrive>&)> seen;
     std::function<void(const Error&, Loss how)> lost;
   };
@@ -127,8 +127,8 @@ class Link : public std::enable_shared_from_this<Link> {
   bool keeping_ = false;
   State state_ = State::down;
   Error why_down_;
-  Loss loss_ = Loss::ended;         ///< Of the last connection, or attempt.
-  std::optional<Error> why_ended_;  ///< Of the connection that is up, when this side ends it.
+  Loss loss_ = Loss::ended;         ///< How the last connection or attempt ended.
+  std::optional<Error> why_ended_;  ///< Set when this side closes the current connection.
   Time retry_at_;
   std::chrono::milliseconds retry_after_;
   boost::asio::steady_timer retry_timer_;

@@ -36,7 +36,7 @@ class Peer : public std::enable_shared_from_this<Peer> {
  private:
   Link& link(std::size_t thread);  ///< On that io thread.
   static Task<> stop_link(std::shared_ptr<Peer> self, std::size_t thread);
-  // On the first io thread: what the watching link tells.
+  // Events from the watching link, on the first io thread.
   void seen(const std::vector<wire::ServedDrive>& drives);
   void lost(const Error& why, Link::Loss how);
   void forget_links(const Error& why);

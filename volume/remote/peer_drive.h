@@ -31,16 +31,16 @@ class PeerDrive final : public DriveService {
  private:
   wire::DriveRequest target() const { return {.drive = index_, .opening = opening_}; }
   Task<> send_record(wire::FrameKind kind, Append request);
-  /// What has no more to say than which drive.
+  /// Sends a request whose only argument is the drive.
   Task<> ask_plainly(wire::FrameKind kind);
-  /// Asks when it is its turn, and again as long as the peer says that the drive has too much to do for others.
+  /// Sends the call once admitted, and retries while the peer reports that the drive is overloaded.
   Task<> ask(Call& call, std::uint64_t record_bytes);
   Error broken() const;
 
   const std::shared_ptr<Peer> peer_;
   const DriveIndex index_;
   const std::uint64_t opening_;
-  /// Of what this node asks of the drive at a time. Shared with wake-ups posted to other threads.
+  /// Limits this node's requests in flight to the drive. Shared with wake-ups posted to other threads.
   const std::shared_ptr<Admission> turns_;
   /// Its node is of a release that appends and syncs in two steps. Another release is another opening.
   std::atomic<bool> syncs_apart_{false};

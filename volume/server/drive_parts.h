@@ -14,7 +14,7 @@
 
 namespace firn::volume {
 
-/// What start-up hands to the drive.
+/// The components that startup passes to the drive.
 struct DriveParts {
   Runtime& runtime;
   std::shared_ptr<DriveCalls> calls;

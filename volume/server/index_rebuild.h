@@ -10,7 +10,7 @@
 
 namespace firn::volume {
 
-/// What the index has of a record, from the summary of its segment.
+/// Builds a record's index row from its segment's summary.
 RecordRow row_of(const SummaryEntry& entry, const SegmentIdentity& segment);
 
 /// Two copies of a record.
@@ -29,8 +29,8 @@ struct IndexedRecords {
 Result<IndexedRecords> index_entries(DriveParts& parts, const SegmentIdentity& segment,
                                      const std::vector<SummaryEntry>& entries, std::uint64_t mark_bytes);
 
-/// Has the index name the other copy where the one it took is damaged. That may be the older one: repair appends to the
-/// clients' segment, and what rewriting moved before may lie in one that was begun later.
+/// Points the index at a record's other copy if the chosen one is damaged. The chosen copy may be the older one: repair
+/// appends to the client segment, and an earlier rewrite may have moved the record to a newer segment.
 Task<> take_sound_copies(std::shared_ptr<DriveParts> parts, std::vector<Copies> copies);
 
 /// Lets appends go on in a segment that was partly filled up to `tail_bytes`.
@@ -40,7 +40,7 @@ Task<> reopen_segment(DriveParts& parts, SegmentIdentity identity, std::shared_p
 /// For each step of opening a drive: an index may have much to catch up with, and a segment many records.
 inline constexpr std::chrono::minutes kOpenPatience{5};
 
-/// Runs `work`, which may take the drive and outlast whoever waits for it.
+/// Runs `work`, which may block on the drive and outlive its caller.
 template <class T>
 Task<T> call_with(std::shared_ptr<DriveParts> parts, std::function<Result<T>(DriveParts&)> work) {
   DriveCalls& calls = *parts->calls;

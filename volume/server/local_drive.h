@@ -80,7 +80,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
     std::shared_ptr<OpenSegment> current;
     std::shared_ptr<OpenSegment> prepared;     ///< Its header is on disk.
     bool preparing = false;                    ///< The next segment, or more space in `current`.
-    std::uint64_t grown_ahead_from_bytes = 0;  ///< What `current` had when more was last requested early.
+    std::uint64_t grown_ahead_from_bytes = 0;  ///< The size of `current` at the last early growth request.
     bool prepared_ahead = false;               ///< Asked for while `current` was filling.
     std::uint64_t attempts = 0;                ///< Preparations that have ended,
     std::optional<Error> refusal;              ///< and why the last one brought nothing, if so.
@@ -154,7 +154,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   Task<RecordRow> find(RecordKey key);
   std::optional<RecordRow> find_pending(const RecordKey& key);
   std::map<RecordKey, RecordInfo> pending_after(const RecordKey& after) const;
-  /// Whoever changes the index has it. Errc::drive_full while there is no space for the change before.
+  /// The lock for changing the index. Errc::drive_full while the previous change is waiting for space.
   Task<AsyncTurn::Pass> take_index_turn();
   /// In turn. Errc::drive_full: the change is kept, and made before any other.
   Task<> write_index(IndexBatch batch, std::vector<Written> records = {});
@@ -174,7 +174,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   // Reading: drive_read.cpp.
   Task<std::shared_ptr<DiskFile>> segment_file(SegmentId id);
   Task<RecordBytes> read_at(const RecordKey& key, const RecordRow& row, ByteRange range);
-  bool report_damage(const DamagedRecord& record, const Error& reason);  ///< Whether somebody sees to it.
+  bool report_damage(const DamagedRecord& record, const Error& reason);  ///< Returns whether it was accepted.
 
   // Reading all of it, asked or on schedule: drive_scrub.cpp.
   Task<> scrub_record(const RecordInfo& record, ScrubReport& report);
@@ -220,11 +220,11 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
 
   Task<> write_clean_end();
   void operation_ended();
-  /// Runs `work` on the home thread, inside the gate, ignoring its result (each job reports what it must itself).
+  /// Runs `work` on the home thread, inside the gate. Ignores the result, since each job reports its own errors.
   void run_in_background(Task<> (LocalDrive::*work)());
   static boost::asio::awaitable<void> background(std::shared_ptr<LocalDrive> drive, Gate::Pass pass,
                                                  Task<> (LocalDrive::*work)());
-  void report(const Result<>& outcome) const;  ///< Background work has nobody else to tell.
+  void report(const Result<>& outcome) const;  ///< For background work, which has no caller.
   Error refusal() const;                       ///< mutex_ held: why appends are refused.
   void fence_locked(const Error& reason);      ///< mutex_ held.
   void note_unreadable(const RecordKey& key, const Error& why);
@@ -239,9 +239,9 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   std::shared_ptr<Index> index_;
   boost::asio::io_context& home_;  ///< Background work runs here.
   Gate gate_;
-  boost::asio::steady_timer grace_timer_, scrub_timer_, space_timer_;  ///< Of the home thread.
+  boost::asio::steady_timer grace_timer_, scrub_timer_, space_timer_;  ///< Home thread only.
   AsyncTurn index_turn_;
-  /// Being written, or waiting for space: what is in memory is ahead of the index by this one. Whose turn it is has it.
+  /// The change by which memory is ahead of the index: being written, or waiting for space. Guarded by the index turn.
   std::shared_ptr<IndexChange> owed_;
   AsyncTurn epochs_turn_;
   SegmentAllocator allocator_;
@@ -269,9 +269,9 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   std::vector<Written> unsettled_;    ///< Flushed, not yet in the index.
   std::uint64_t unsynced_bytes_ = 0;  ///< Written or being flushed.
   std::uint64_t written_ = 0;         ///< Appends that have been written, ever.
-  std::uint64_t durable_ = 0;         ///< Of those, flushed.
+  std::uint64_t durable_ = 0;         ///< How many of them are flushed.
   bool flushing_ = false;
-  bool background_flush_ = false;      ///< One was asked for and has not begun.
+  bool background_flush_ = false;      ///< Requested, but not started yet.
   std::uint64_t unindexed_bytes_ = 0;  ///< Appended since the index was last flushed.
   std::chrono::steady_clock::time_point index_flushed_at_;
   bool index_full_ = false;      ///< There is no space for `owed_`: appends are refused.

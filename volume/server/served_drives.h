@@ -12,7 +12,7 @@
 
 namespace firn::volume {
 
-/// The drives a shard server answers for, each with the number of its opening and what it has to do.
+/// The drives that a shard server serves, each with its opening number and its pending work.
 ///
 /// Threads: any.
 class ServedDrives {

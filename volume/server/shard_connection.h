@@ -21,7 +21,7 @@
 
 namespace firn::volume {
 
-/// What the connections of one server share.
+/// State shared by the connections of one server.
 ///
 /// Threads: any.
 struct ShardServerShared {
@@ -36,7 +36,7 @@ struct ShardServerShared {
   RefusalLog refusals;
 };
 
-/// One peer's connection: reads requests, runs them beside each other, sends answers as they come.
+/// One peer's connection: reads requests, runs them concurrently, and sends responses as they complete.
 ///
 /// Threads: the io thread of `io`. Shared by the server's list and its own coroutines, which end in no order.
 class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
@@ -45,7 +45,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
 
   /// Until the peer is gone, or `finish`; returns when every request has ended.
   boost::asio::awaitable<void> run();
-  /// Takes no more requests; those under way are answered.
+  /// Stops accepting requests. Requests in flight still get responses.
   void finish();
   /// Ends it for another's sake. False if the peer has proven itself, or it ends already.
   bool make_room();
@@ -53,7 +53,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
  private:
   using Self = std::shared_ptr<ShardConnection>;
   using Time = std::chrono::steady_clock::time_point;
-  /// Tells again and again that the node is there.
+  /// The periodic keep-alive frame.
   class Alive final : public wire::Outgoing {
    public:
     void written() override { under_way = false; }
@@ -84,7 +84,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   static boost::asio::awaitable<void> read(Self self, std::uint32_t request, Task<RecordBytes> work);
   static boost::asio::awaitable<void> list(Self self, std::uint32_t request, Task<wire::ListAnswer> work);
   static boost::asio::awaitable<void> usage(Self self, std::uint32_t request, Task<DriveUsage> work);
-  /// Sends an answer without a body, or why there is none.
+  /// Sends an empty response, or the error.
   static boost::asio::awaitable<void> answer(Self self, wire::FrameKind kind, std::uint32_t request, Result<> outcome);
   /// Returns when the connection is done with the answer.
   boost::asio::awaitable<void> deliver(Answer& answer);
@@ -96,13 +96,13 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   wire::FrameWriter writer_;
   boost::asio::steady_timer timer_;
   bool handshaking_ = true;
-  bool watching_ = false;    ///< The peer wants to be told which drives there are.
-  bool asks_again_ = false;  ///< It bears to be refused by a busy drive.
+  bool watching_ = false;    ///< The peer subscribes to the drive list.
+  bool asks_again_ = false;  ///< The peer retries requests that a busy drive rejects.
   bool finishing_ = false;
   bool ended_ = false;
-  std::uint32_t peer_node_ = 0;               ///< What the peer says, until it has proven itself. 0: nothing yet.
+  std::uint32_t peer_node_ = 0;               ///< Only a claim until the peer authenticates. 0: unknown.
   std::size_t under_way_ = 0;                 ///< Requests, until they are answered.
-  std::size_t answering_ = 0;                 ///< Of these, with an answer that the peer has yet to take.
+  std::size_t answering_ = 0;                 ///< How many of them have a response waiting to be sent.
   std::optional<wire::TraceBody> announced_;  ///< The span of the next request.
   Alive alive_;
   Event request_ended_;

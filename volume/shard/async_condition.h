@@ -71,7 +71,7 @@ class AsyncCondition {
     last_ = &first_;
   }
 
-  /// The mutex must be held. The one that waits longest; false when nobody does.
+  /// Wakes the oldest waiter. False if there is none. The mutex must be held.
   bool notify_one() {
     Waiter* const waiter = first_;
     if (waiter == nullptr) return false;

@@ -28,7 +28,7 @@ inline constexpr const char* kSegmentsDirectory = "segments";
 inline constexpr const char* kIndexDirectory = "index";
 
 std::string make_identity_file(const DriveIdentity& identity);
-/// Errc::corrupt when no copy is sound, unsupported_version.
+/// Errc::corrupt if no copy is valid; unsupported_version.
 Result<DriveIdentity> parse_identity_file(ByteView content);
 
 using SetEpochs = std::map<SetId, SetEpoch>;
@@ -39,7 +39,7 @@ Result<SetEpochs> parse_epochs_file(ByteView content, const Uuid& drive);
 enum class DriveEnd : std::uint8_t {
   unknown,  ///< Any segment that the index does not call sealed may have records that it lacks.
   open,     ///< Segments that it calls free have none.
-  clean,    ///< It lacks nothing.
+  clean,    ///< The index is complete.
 };
 std::string make_clean_file(const Uuid& drive, DriveEnd end);
 DriveEnd parse_clean_file(ByteView content, const Uuid& drive);
@@ -51,7 +51,7 @@ Result<ScrubRound> parse_scrub_file(ByteView content, const Uuid& drive);
 /// "00000017.seg" and back.
 std::string segment_file_name(SegmentId segment);
 bool parse_segment_file_name(std::string_view name, SegmentId& segment);
-/// Of the drive in that directory.
+/// `directory` is the drive's root.
 std::string segment_path(const std::string& directory, SegmentId segment);
 /// As the drive names its segment, in the life that the index knows. Without `row` that is left open.
 SegmentIdentity segment_identity(const DriveIdentity& drive, SegmentId segment, const SegmentRow& row = {});

@@ -44,11 +44,11 @@ class IndexBatch {
 
 /// Where the records of one drive are: a RocksDB without a log of its own.
 ///
-/// Threads: any; calls marked "may block" belong on the blocking pool.
-/// Durability: what was written before `flush` began survives it. Everything can be found again in the segments.
-/// Damage: whoever meets it is answered Errc::corrupt, and a mark beside the tables has the next `open` say so, too.
-/// Memory: a 4 MiB write buffer (more while one is flushed), a share of one block cache for all drives of the process,
-/// and 1.8 bytes per record for filters and block indexes, of up to 64 tables.
+/// Threads: any; calls marked "may block" belong on the blocking pool. Durability: `flush` persists all writes made
+/// before it began. The index can be rebuilt from the segments. Damage: the call that finds it fails with
+/// Errc::corrupt, and a marker file makes the next `open` fail likewise. Memory: a 4 MiB write buffer (more during a
+/// flush), a share of the process-wide block cache, and 1.8 bytes per record for the filters and block indexes of up to
+/// 64 tables.
 class Index {
  public:
   struct Options {
@@ -65,12 +65,12 @@ class Index {
   static Result<> destroy(const Options& options);
   ~Index();
 
-  /// Nothing: the answer needs a disk; ask `find_blocking`. Errc::not_found when there is no such record.
+  /// Nothing if the lookup needs disk I/O: call `find_blocking`. Errc::not_found if there is no such record.
   std::optional<Result<RecordRow>> find_cached(const RecordKey& key);
   Result<RecordRow> find_blocking(const RecordKey& key);
 
-  /// False: it would wait for a flush; the batch was not written, call `write_blocking`. Errc::drive_full, here and
-  /// below: nothing was written, and nothing will be until there is space. What was written before stays.
+  /// False if the write would wait for a flush: nothing was written, so call `write_blocking`. Errc::drive_full, here
+  /// and below: nothing is written until there is space. Earlier writes are kept.
   Result<bool> write_at_once(IndexBatch& batch);
   Result<> write_blocking(IndexBatch& batch);
   /// May block: everything written before is durable when it returns.
@@ -89,7 +89,7 @@ class Index {
   Result<IndexRow> head();
   /// Errc::not_found.
   Result<RecoveredRow> recovered();
-  /// It was rebuilt, and nobody has looked yet for what the segments could not give back.
+  /// Whether the index was rebuilt and has not yet been checked for unrecoverable records.
   Result<bool> rebuilt();
   /// Some answer was Errc::corrupt: to be rebuilt.
   bool damaged() const { return damaged_; }

@@ -11,11 +11,11 @@
 /// Rows of a drive's index: docs/formats/index.md. Pure.
 namespace firn::volume {
 
-/// Where a record is, and what lists say of it.
+/// A record's location, and the fields that listings return.
 struct RecordRow {
   SegmentId segment;
   std::uint32_t incarnation = 0;
-  std::uint32_t page = 0;  ///< Of the header, in pages from the segment's start.
+  std::uint32_t page = 0;  ///< The header's offset in the segment, in pages.
   std::uint32_t stored_bytes = 0;
   std::uint32_t chunk_bytes = 0;
   SetId set;
@@ -47,7 +47,7 @@ struct SegmentRow {
   std::uint32_t records = 0;
 };
 
-/// What the index says of itself.
+/// The index's own metadata.
 struct IndexRow {
   Uuid drive;
   bool complete = false;
@@ -63,7 +63,7 @@ inline constexpr std::size_t kRecordKeyBytes = 22;
 
 std::string index_key();
 std::string recovered_key();
-/// Whether the row is there is all that it says.
+/// A marker row: only its presence matters.
 std::string rebuilt_key();
 std::string make_rebuilt_row();
 std::string record_key(const RecordKey& key);

@@ -11,8 +11,8 @@
 
 namespace firn::volume {
 
-/// Reach of appends beyond the lowest one still being written. Enough to keep the fastest drive busy, and all that a
-/// scan must cross before it may say that nothing follows.
+/// How far appends may run ahead of the lowest unfinished one. Enough to saturate the fastest drive. It is also the
+/// largest gap that a scan must cross before concluding that no record follows.
 inline constexpr std::uint64_t kAppendWindowBytes = 8ULL << 20;
 /// Appends being written at once: more than any drive needs to be busy. Each that hangs may hold a thread of the
 /// kernel.
@@ -50,7 +50,7 @@ class OpenSegment {
   Place reserve(std::uint64_t record_bytes);
   /// The write ended; `entry` only if it is a record now. From here on a flush must cover it.
   void written(std::uint64_t ticket, const std::optional<SummaryEntry>& entry);
-  /// The index holds it, or nobody will ever ask for it.
+  /// The record is in the index, or will never be read.
   void settled(std::uint64_t ticket);
 
   std::uint64_t tail_bytes() const { return tail_bytes_; }
@@ -80,8 +80,8 @@ class OpenSegment {
   std::uint64_t tail_bytes_;
   std::uint32_t records_ = 0;
   std::uint32_t writing_ = 0;         ///< Writes under way.
-  std::deque<Pending> places_;        ///< In order of place; the front is the lowest not settled.
-  std::uint64_t first_ticket_ = 0;    ///< Of the front.
+  std::deque<Pending> places_;        ///< In offset order, starting at the lowest that is not `settled`.
+  std::uint64_t first_ticket_ = 0;    ///< The ticket of the front element.
   std::uint64_t writing_ticket_ = 0;  ///< The lowest that may still be written.
   std::vector<SummaryEntry> entries_;
   bool entries_complete_ = true;

@@ -22,7 +22,7 @@ inline constexpr std::uint64_t kFirstRecordOffset = kSegmentHeaderBytes;
 
 struct SegmentHeader {
   std::uint64_t magic;
-  std::uint64_t xxh3;  ///< Of the page with this field zero.
+  std::uint64_t xxh3;  ///< Covers the page with this field zeroed.
   std::uint16_t version;
   std::uint8_t reserved0[6];  ///< Zero.
   std::uint64_t segment_bytes;
@@ -30,7 +30,7 @@ struct SegmentHeader {
   std::uint32_t incarnation;      ///< From 1; rises each time the segment is taken again.
   std::uint64_t nonce;            ///< Random; in each record of this incarnation.
   std::uint64_t birth;            ///< Rises with each incarnation begun on the drive: orders duplicates.
-  std::uint64_t created_unix_ms;  ///< For people, and to tell which segments were filled side by side.
+  std::uint64_t created_unix_ms;  ///< For diagnostics, and to find segments that were filled concurrently.
   std::uint8_t cluster[16];
   std::uint8_t drive[16];
   std::uint8_t reserved1[4000];  ///< Zero.
@@ -40,7 +40,7 @@ static_assert(std::has_unique_object_representations_v<SegmentHeader>, "no hidde
 
 struct SegmentFooter {
   std::uint64_t magic;
-  std::uint64_t xxh3;  ///< Of the page with this field zero.
+  std::uint64_t xxh3;  ///< Covers the page with this field zeroed.
   std::uint16_t version;
   std::uint8_t reserved0[6];  ///< Zero.
   std::uint32_t segment;
@@ -48,7 +48,7 @@ struct SegmentFooter {
   std::uint64_t nonce;
   std::uint64_t birth;
   std::uint64_t entries;
-  std::uint64_t summary_xxh3;  ///< Of the entries' bytes, which end where this page begins, padded to whole pages.
+  std::uint64_t summary_xxh3;  ///< Covers the entries, which are padded to full pages and precede this page.
   std::uint64_t tail_bytes;    ///< End of the last record.
   std::uint8_t cluster[16];
   std::uint8_t drive[16];

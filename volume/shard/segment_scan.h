@@ -11,12 +11,12 @@
 
 namespace firn::volume {
 
-/// What a walk over a segment's records found.
+/// The result of scanning a segment's records.
 struct ScannedSegment {
-  std::vector<SummaryEntry> entries;              ///< In order of place.
+  std::vector<SummaryEntry> entries;              ///< In offset order.
   std::uint64_t tail_bytes = kFirstRecordOffset;  ///< Where appends may go on.
   std::uint64_t torn_records = 0;                 ///< A sound header, but not its blocks.
-  bool unreadable = false;                        ///< Some places can't be read. What lay there is left out.
+  bool unreadable = false;                        ///< Some ranges were unreadable. Their records are omitted.
 };
 
 enum class ScanDepth : std::uint8_t { headers, blocks };
@@ -30,13 +30,13 @@ Task<ScannedSegment> scan_segment(std::shared_ptr<DiskFile> file, SegmentIdentit
 /// The summary of a sealed segment; Errc::not_found or corrupt: walk instead.
 Task<std::vector<SummaryEntry>> read_summary(std::shared_ptr<DiskFile> file, SegmentIdentity identity);
 
-/// `expected` completed by what the file's header says. Errors of parse_segment_header; io_error when a copy can't be
-/// read and the other is not sound.
+/// Completes `expected` from the file's header. Errors of parse_segment_header; io_error if one copy is unreadable and
+/// the other invalid.
 Task<SegmentIdentity> read_segment_header(std::shared_ptr<DiskFile> file, SegmentIdentity expected);
 
 /// The whole record at `row` of the segment, verified.
 Task<Buffer> read_record(std::shared_ptr<DiskFile> file, SegmentIdentity segment, RecordKey key, RecordRow row);
-/// Of such a read: it is this record's fault.
+/// Whether an error of `read_record` means that the record is damaged.
 inline bool is_damage(std::optional<Errc> code) {
   return code == Errc::corrupt || code == Errc::unsupported_version || code == Errc::io_error;
 }

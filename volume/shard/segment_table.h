@@ -19,7 +19,7 @@ namespace firn::volume {
 class SegmentTable {
  public:
   enum class Use : std::uint8_t {
-    idle,       ///< As its row says.
+    idle,       ///< In the state that its row records.
     taken,      ///< Being prepared, or an OpenSegment exists.
     reclaimed,  ///< Sealed; being rewritten or waiting to be free.
   };
@@ -64,7 +64,7 @@ class SegmentTable {
   void used(SegmentId id);
 
   std::vector<Segment> segments_;
-  std::map<std::uint64_t, SegmentId> open_;  ///< Those with an open file; the first was used the longest ago.
+  std::map<std::uint64_t, SegmentId> open_;  ///< Segments with an open file, least recently used first.
   std::uint64_t use_counter_ = 0;
 };
 

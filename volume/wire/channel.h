@@ -14,7 +14,7 @@
 
 namespace firn::volume::wire {
 
-/// What the two ends of one TLS connection can compute, and nobody else: RFC 9266's tls-exporter.
+/// A value that only the two ends of a TLS connection can compute: RFC 9266's tls-exporter.
 using ChannelBinding = std::array<std::uint8_t, 32>;
 
 /// The byte stream under a connection, plain or TLS.
@@ -58,7 +58,7 @@ std::unique_ptr<Channel> make_plain_channel(Channel::Socket socket);
 /// TLS when `tls` is not null.
 std::unique_ptr<Channel> make_channel(Channel::Socket socket, TlsFiles* tls, TlsFiles::Role role);
 
-/// What a socket between nodes needs: small frames at once, and an end when the other machine is gone.
+/// Configures a peer socket to send small frames without delay and to detect a dead host.
 void tune(Channel::Socket& socket);
 
 }  // namespace firn::volume::wire

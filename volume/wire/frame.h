@@ -46,7 +46,7 @@ struct FrameHeader {
   std::uint8_t version;
   std::uint8_t kind;
   std::uint16_t status;  ///< 0, or the number of an Errc + 1.
-  std::uint64_t xxh3;    ///< Of what follows it, to the end of the body; seeded with what stands before it.
+  std::uint64_t xxh3;    ///< Covers the following bytes to the end of the body, seeded with the preceding ones.
   std::uint32_t request;
   std::uint32_t body_bytes;
   std::uint32_t payload_bytes;
@@ -69,18 +69,18 @@ struct Frame {
   std::size_t bytes() const { return sizeof(FrameHeader) + body.size(); }
 };
 
-/// Nothing when `received` does not hold header and body whole yet. Errc::corrupt for what is no frame: the connection
-/// is of no use any more.
+/// Nothing until `received` holds the complete header and body. Errc::corrupt for an invalid frame, after which the
+/// connection is unusable.
 Result<std::optional<Frame>> parse_frame(ByteView received, const FrameBounds& bounds = {});
 
-/// The failure that an answer tells, if it does. Numbers this build does not know are Errc::internal.
+/// The error in a response, if any. Unknown codes become Errc::internal.
 std::optional<Error> failure_of(const Frame& frame);
 
 /// Header and body of a frame on its way out, and the payload that goes behind them. Small bodies allocate nothing.
 class FrameBytes {
  public:
   void begin(FrameKind kind, std::uint32_t request);
-  /// Instead of a body: the answer says why there is none.
+  /// Starts a response that carries an error instead of a body.
   void begin_failure(FrameKind kind, std::uint32_t request, const Error& failure);
   template <class Part>
   void put(const Part& part) {

@@ -12,8 +12,8 @@
 
 namespace firn::volume::wire {
 
-/// Takes frames from a channel: heads through a small buffer, several per system call, payloads straight into the
-/// memory they are meant for, but for what came along with their head.
+/// Reads frames from a channel. Heads go through a small buffer, several per system call. Payloads are read directly
+/// into their destination, except for bytes buffered with the head.
 ///
 /// Threads: the channel's. Memory: 4 KiB; more only while a longer body comes in.
 class FrameReader {
@@ -27,7 +27,7 @@ class FrameReader {
   Task<Frame> next();
   /// The payload's next bytes.
   Task<> read(MutableBytes into);
-  /// What is left of the payload.
+  /// Discards the rest of the payload.
   Task<> skip();
   std::size_t payload_left() const { return payload_left_; }
   /// When bytes last came, of whatever: a long frame is a sign of life all the while.

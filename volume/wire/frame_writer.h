@@ -43,9 +43,9 @@ class FrameWriter {
   /// Takes back a frame whose first byte is not on its way; `written` is not called. False: it is too late.
   bool withdraw(Outgoing& frame);
 
-  /// Sends until `end` or a failure; then every frame has been told.
+  /// Sends until `end` or a failure. Every frame has been notified on return.
   boost::asio::awaitable<void> run();
-  /// No more frames. Those that wait are still sent, unless the channel is cut.
+  /// Accepts no more frames. Queued frames are still sent, unless the channel is closed.
   void end();
 
   bool idle() const { return first_ == nullptr && !writing_since_; }

@@ -11,7 +11,7 @@
 #include "wire/channel.h"
 #include "wire/frame.h"
 
-// Who is there, and may they talk: the decisions of the handshake, without its I/O.
+// The handshake's authentication logic, without I/O.
 namespace firn::volume::wire {
 
 inline constexpr std::uint16_t kProtocolVersion = 2;
@@ -23,7 +23,7 @@ using Nonce = std::array<std::uint8_t, 32>;
 using Proof = std::array<std::uint8_t, 32>;
 
 inline constexpr std::uint32_t kWatchFlag = 1;
-/// The client asks again what is refused because a drive has too much to do. Those of the release before don't say so.
+/// The client retries requests that an overloaded drive rejects. Older clients do not set this flag.
 inline constexpr std::uint32_t kAsksAgainFlag = 2;
 
 struct HelloBody {
@@ -51,7 +51,7 @@ Nonce fresh_nonce();
 HelloBody make_hello(const ClusterIdentity& own, NodeId to, std::uint32_t flags);
 /// The server's answer. Errc::unsupported_version, or invalid_argument for another cluster or node.
 Result<ChallengeBody> answer_hello(const ClusterIdentity& own, const HelloBody& hello);
-/// Whether the client goes on: the version is one it speaks, cluster and node are those it meant.
+/// Checks that the client supports the version, and has reached the intended cluster and node.
 Result<> check_challenge(const HelloBody& hello, const ChallengeBody& challenge);
 
 enum class Side : std::uint8_t { client, server };
@@ -62,8 +62,8 @@ Proof prove(Side side, std::string_view key, const HelloBody& hello, const Chall
 /// time wherever they differ.
 Result<> check_proof(const Proof& expected, const Proof& found);
 
-/// What a node needs to speak: looks at its key, and reads its TLS files; null without TLS. Errc::invalid_argument for
-/// a key that is too short, io_error for files.
+/// Validates the node's key and loads its TLS files. Null without TLS. Errc::invalid_argument if the key is too short;
+/// io_error for the files.
 Result<std::shared_ptr<TlsFiles>> load_identity(const ClusterIdentity& own);
 
 /// The one structure a handshake frame holds, or the failure it tells. Errc::corrupt when it is something else.

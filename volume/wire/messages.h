@@ -18,8 +18,8 @@ namespace firn::volume::wire {
 inline constexpr std::size_t kExtentsPerRemove = 4000;
 inline constexpr std::uint32_t kRowsPerList = 1024;
 
-/// What a request counts as wherever work under way is bounded: the record that it brings or asks for, and something
-/// for itself, so that small ones have a bound too.
+/// A request's cost against limits on work in flight: its record's size plus a fixed overhead, which also limits small
+/// requests.
 constexpr std::uint64_t weight(std::uint64_t record_bytes) {
   constexpr std::uint64_t kRequestBytes = 16U << 10;  // Its coroutines, here and in the drive, and their buffers.
   return kRequestBytes + record_bytes;
@@ -32,7 +32,7 @@ inline constexpr std::uint32_t kTraceRequest = 0xFFFF0000;
 struct TraceBody {
   std::array<std::uint8_t, 16> trace;
   std::uint64_t span;
-  std::uint32_t request;  ///< Of the frame that follows.
+  std::uint32_t request;  ///< The request number of the next frame.
   std::uint32_t zero;
 };
 std::optional<TraceBody> decode_trace(ByteView body);
@@ -156,7 +156,7 @@ struct ServedDrive {
   friend bool operator==(const ServedDrive&, const ServedDrive&) = default;
 };
 
-// What a server reads. None: the body breaks a rule.
+// Requests, which the server decodes. Decoding yields nothing for an invalid body.
 struct DriveRequest {
   DriveIndex drive;
   std::uint64_t opening = 0;
@@ -191,7 +191,7 @@ std::optional<RemoveRequest> decode_remove(ByteView body);
 std::optional<ListRequest> decode_list(ByteView body);
 std::optional<EpochRequest> decode_epoch(ByteView body);
 
-// What a client reads.
+// Responses, which the client decodes.
 struct ListAnswer {
   std::vector<RecordInfo> rows;
   bool complete = false;
@@ -201,7 +201,7 @@ std::optional<ListAnswer> decode_rows(ByteView body);
 std::optional<DriveUsage> decode_usage(ByteView body);
 std::optional<std::vector<ServedDrive>> decode_served(ByteView body);
 
-// What either writes, behind FrameBytes::begin.
+// Encoders for both sides. Call them after FrameBytes::begin.
 void put_drive(FrameBytes& frame, DriveRequest target);
 void put_append(FrameBytes& frame, std::uint64_t opening, DriveIndex drive, const Append& append);
 void put_read(FrameBytes& frame, const ReadRequest& request);

@@ -37,7 +37,7 @@ struct PackCandidate {
 
 /// The running totals of one scan of a bucket.
 struct PackScan {
-  std::uint64_t versions = 0;  ///< Those that it packed, and by a guess those that are too young.
+  std::uint64_t versions = 0;  ///< The packed versions, plus an estimate of those too recent to pack.
   bool has_deferred = false;   ///< It left work for a later scan.
   bool is_complete = true;     ///< False if it may have stopped before the end of the bucket.
 

@@ -36,7 +36,7 @@ struct Acl {
   bool names_only(std::string_view account) const {
     return std::ranges::all_of(grants, [account](const Grant& grant) { return grant.account == account; });
   }
-  /// Whether it says only what holds while ACLs are off.
+  /// Whether it has only grants that are implied while ACLs are disabled.
   bool is_implied(std::string_view owner) const {
     return std::ranges::all_of(grants, [owner](const Grant& grant) { return grant == full_control(owner); });
   }

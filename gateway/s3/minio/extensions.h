@@ -10,7 +10,7 @@ namespace firn::gateway {
 inline constexpr std::string_view kBatchHeader = "x-amz-meta-snowball-auto-extract";
 inline constexpr std::string_view kForceHeader = "x-minio-force-delete";
 
-/// Errc::not_implemented if the request asks for one that Firn does not serve, or not with this operation.
+/// Errc::not_implemented if the request uses an extension that Firn does not support for this operation.
 Result<> reject_missing_extensions(const Request& request);
 
 /// False if the header is absent. Errc::invalid_argument unless Go would read it as a boolean.

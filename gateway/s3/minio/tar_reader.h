@@ -19,7 +19,7 @@ struct TarMember {
   std::string name;          ///< A name that is too long is cut one byte past the limit.
   std::string_view content;  ///< A part of the archive.
   bool is_directory = false;
-  std::vector<std::pair<std::string_view, std::string_view>> records;  ///< Of its pax header.
+  std::vector<std::pair<std::string_view, std::string_view>> records;  ///< From its pax header.
 };
 
 /// Finds the files and directories of an archive in the ustar, pax or GNU format. Links and devices are left out.

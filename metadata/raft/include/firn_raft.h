@@ -3,9 +3,9 @@
 #include <cstddef>
 #include <cstdint>
 
-// The replicated log of a cluster, a Rust library: raft-rs decides, raft-engine keeps the log on the node's drives.
-// What an entry says is the caller's affair, and so is sending messages and fetching snapshots. The two sides of this
-// ABI, this header and src/ffi.rs, change together.
+// The cluster's replicated log, a Rust library: raft-rs provides consensus, and raft-engine stores the log on the
+// node's drives. The caller interprets entries, sends messages and fetches snapshots. The two sides of this ABI, this
+// header and src/ffi.rs, change together.
 //
 // Functions that can fail return a text, to be freed by `firn_raft_free_text`, or null. Bytes are borrowed for the
 // length of a call. A member's number holds its node in the lower half; the upper half changes when a node is wiped.
@@ -24,21 +24,21 @@ struct FirnRaftEntry {
   FirnRaftBytes data;  // Empty: it changes nothing but the log.
 };
 
-// From the library's own threads, several at once. Where nothing else is said a call must return at once; it may call
-// the library. None comes before `firn_raft_start` but the drives', and none once `firn_raft_stop` has returned.
+// Called concurrently on the library's threads. Unless noted, a callback must not block. It may call the library. Only
+// the drive callbacks run before `firn_raft_start`, and none runs after `firn_raft_stop` returns.
 struct FirnRaftCallbacks {
   void* context;
   // Committed entries in order, each once. On a thread of its own; may wait.
   void (*committed)(void*, const FirnRaftEntry*, std::size_t count);
   // Put the snapshot that was fetched last in place of the state; as `committed`. Whether that was done.
   bool (*install)(void*, std::uint64_t index);
-  // What was answered anywhere before the request was made lies up to `index`.
+  // All writes acknowledged on any node before the request are at or below `index`.
   void (*read_ready)(void*, std::uint64_t request, std::uint64_t index);
   void (*send)(void*, std::uint64_t to, FirnRaftBytes message);
   void (*standing_changed)(void*, bool leads, std::uint64_t leader, std::uint64_t term);
   // Proposals were dropped: there is no leader, or its drives are too far behind.
   void (*dropped)(void*);
-  // Somebody needs a snapshot: answer by `firn_raft_offer_snapshot` or `firn_raft_withdraw_snapshot`.
+  // A member needs a snapshot. Respond with `firn_raft_offer_snapshot` or `firn_raft_withdraw_snapshot`.
   void (*snapshot_wanted)(void*);
   // The leader has one for us: fetch it, and say so by `firn_raft_snapshot_fetched`.
   void (*snapshot_offered)(void*, std::uint64_t from, std::uint64_t index, FirnRaftBytes name);
@@ -65,7 +65,7 @@ struct FirnRaftRecovered {
   std::uint64_t pending;  // A snapshot was being put in place when the process ended: end that before the start.
 };
 
-// What the log knows of its cluster.
+// The Raft state recorded in the log.
 struct FirnRaftStandpoint {
   std::uint64_t term;
   std::uint64_t committed;  // Entries up to it are known to be; more may have been.
@@ -85,7 +85,7 @@ struct FirnRaftMember {
   bool voter;
   bool active;             // and this
   bool needs_snapshot;     // and this,
-  std::uint64_t snapshot;  // and this: the last entry of the snapshot that the member is to take. 0: none.
+  std::uint64_t snapshot;  // Leader only: the last entry of the member's pending snapshot. 0: none.
 };
 
 struct FirnRaftStatus {
@@ -111,8 +111,8 @@ char* firn_raft_recovered(const FirnRaft* raft, FirnRaftRecovered* out);
 // With voters it is a history of its own where the upper half of `member` is not 0.
 char* firn_raft_begin(const FirnRaft* raft, std::uint64_t member, const std::uint64_t* voters, std::size_t count,
                       std::uint64_t index);
-// Before the start: the log is that of another member, which is to be let in. What it holds stays. The number is
-// recorded when it is a member's; until then it is that of this start alone.
+// Before the start: gives the log a new member id, which the cluster must admit. The entries are kept. The id is
+// persisted only once admitted.
 void firn_raft_renumber(const FirnRaft* raft, std::uint64_t member);
 // Before the start, or instead of one. The first `room` voters are written to `voters`.
 char* firn_raft_standpoint(const FirnRaft* raft, FirnRaftStandpoint* out, std::uint64_t* voters, std::size_t room);
@@ -123,12 +123,12 @@ char* firn_raft_stand_alone(const FirnRaft* raft, std::uint64_t seconds, FirnRaf
 // `applied`: the state has all entries up to it. `start` differs from that of all earlier starts of the member.
 char* firn_raft_start(const FirnRaft* raft, const FirnRaftTimes* times, std::uint64_t applied, std::uint64_t start);
 
-// Each entry gets its own index. What becomes of them is seen in `committed` alone.
+// Each entry gets its own index. Only `committed` reports the outcome.
 void firn_raft_propose(const FirnRaft* raft, const FirnRaftBytes* entries, std::size_t count);
 // May be forgotten: ask again.
 void firn_raft_read(const FirnRaft* raft, std::uint64_t request);
 void firn_raft_receive(const FirnRaft* raft, FirnRaftBytes message);
-// The member neither votes nor leads any more, as when its log fails: `failed` is told `why`.
+// Stops the member from voting and leading, as after a log failure. Calls `failed` with `why`.
 void firn_raft_give_up(const FirnRaft* raft, FirnRaftBytes why);
 void firn_raft_unreachable(const FirnRaft* raft, std::uint32_t node);
 // By the leader, and one at a time: others are forgotten.
@@ -149,7 +149,7 @@ void firn_raft_drop_drive(const FirnRaft* raft, std::uint16_t drive);
 std::size_t firn_raft_drives(const FirnRaft* raft, std::uint16_t* out, std::size_t room);
 std::size_t firn_raft_status(const FirnRaft* raft, FirnRaftStatus* status, FirnRaftMember* members, std::size_t room);
 
-// Ends the threads. Of what was committed, the next start hands on what this one has not.
+// Stops the threads. The next start delivers any committed entries that were not delivered yet.
 void firn_raft_stop(const FirnRaft* raft);
 void firn_raft_close(FirnRaft* raft);
 

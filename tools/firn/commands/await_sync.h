@@ -9,7 +9,7 @@
 namespace firn::cli {
 
 /// --wait for `firn site add` and `firn site resync`. Polls the site status until no replica is syncing. An empty
-/// `site` is the one that was asked, and an empty `bucket` means all.
+/// `site` means the queried site, and an empty `bucket` means all.
 Result<> await_sync(const AdminClient& server, const Arguments& arguments, const std::string& site,
                     const std::string& bucket);
 

@@ -17,13 +17,14 @@ struct NodeScrub {
   Result<boost::json::object> answer;
 };
 
-/// Those that have drives, without their answers, as the server's status names them. None: it is by itself.
+/// The nodes with drives in the server's status, without results yet. Empty for a standalone server.
 std::vector<NodeScrub> nodes_to_scrub(const boost::json::object& status);
-/// Calls `scrub` for all nodes at once, each on a thread of its own, and returns when the last has its answer. So none
-/// waits for another to be asked how far it is: a server that is restarted forgets what it found.
+/// Calls `scrub` for all nodes in parallel, one thread each, and waits for all. No node's polling waits for another's,
+/// because a server loses its results when it restarts.
 void scrub_each(std::vector<NodeScrub>& nodes,
                 const std::function<Result<boost::json::object>(const NodeScrub&)>& scrub);
-/// As one server answers, each drive with its node; `unchecked_nodes` are those without an answer.
+/// Merges the results into one server's format, adding each drive's node. `unchecked_nodes` lists nodes without a
+/// result.
 boost::json::object merge_scrubs(const std::vector<NodeScrub>& nodes);
 /// Every node answered, and no drive failed on the way.
 bool read_all(const boost::json::object& scrub);

@@ -36,7 +36,7 @@ struct SurveyedNode {
   std::string name() const { return number == 0 ? "the server" : "node " + std::to_string(number); }
 };
 
-/// The node that was asked comes first.
+/// The queried node comes first.
 using Survey = std::vector<SurveyedNode>;
 
 /// Fails if `server` itself does not respond, or if the nodes have the metadata of different clusters.

@@ -17,7 +17,7 @@ inline constexpr std::size_t kAdminBodyBytesMax = std::size_t{1} << 20;
 /// An authenticated and authorised request below /firn/admin/v1/.
 struct AdminRequest {
   std::string method;                                           ///< "GET", "POST" …
-  std::string path;                                             ///< What follows the prefix: "status", "jobs/scrub".
+  std::string path;                                             ///< The path after the prefix: "status", "jobs/scrub".
   std::vector<std::pair<std::string, std::string>> parameters;  ///< Decoded, in the order sent.
   std::string body = {};
   Identity identity = {};

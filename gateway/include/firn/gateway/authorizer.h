@@ -25,7 +25,7 @@ using TextPairs = std::vector<std::pair<std::string, std::string>>;
 /// The authenticated sender of a request. All fields are empty for an anonymous request.
 struct Identity {
   std::string access_key;
-  std::string canonical_id;  ///< Of its account: the owner id S3 shows in listings and ACLs.
+  std::string canonical_id;  ///< The account's owner id, which S3 shows in listings and ACLs.
   std::string display_name;
   std::shared_ptr<const identity::Principal> principal = {};
 

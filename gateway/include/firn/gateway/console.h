@@ -63,7 +63,7 @@ class ConsoleRequest {
   virtual UnixMs received_ms() const = 0;
   /// With `base_path`.
   virtual std::string console_url() const = 0;
-  /// What browsers put before `raw_path`. It has no characters that need escaping, and is empty for the root.
+  /// The prefix of `raw_path` in the browser's URL. It needs no escaping, and is empty for the root.
   virtual const std::string& base_path() const = 0;
   virtual std::string s3_url() const = 0;
   virtual Access& access() = 0;

@@ -31,8 +31,7 @@ struct LiveRequest {
   bool is_internal = false;  ///< Administration, probes, metrics, and calls between sites.
 };
 
-/// Keeps this process's requests for those who watch them. A watch begins with its first poll, and ends when the polls
-/// stop.
+/// Buffers this process's requests for watchers. A watch starts with its first poll, and ends when the polls stop.
 ///
 /// Threads: any. Memory: kWatchesMax queues of kQueuedMax requests. A full queue counts the requests that it misses.
 class RequestFeed {

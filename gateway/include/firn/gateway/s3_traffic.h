@@ -24,7 +24,7 @@ class S3Traffic {
     std::uint64_t client_errors = 0, server_errors = 0;
   };
   struct Totals {
-    std::vector<OperationTotals> operations;  ///< Those that were requested, by name.
+    std::vector<OperationTotals> operations;  ///< The operations that had requests, by name.
     std::uint64_t received_bytes = 0, sent_bytes = 0;
     std::vector<std::uint64_t> latency_counts;  ///< One for each of `latency_bounds`, and one for slower requests.
   };

@@ -68,7 +68,7 @@ struct ClusterHealth {
 /// The server status of a node that is not ready.
 inline constexpr std::string_view kServerOffline = "offline";
 
-/// What the health endpoints say. Callable from any io thread.
+/// The source of the health endpoints' responses. Callable from any io thread.
 class Health {
  public:
   virtual ~Health() = default;
@@ -77,7 +77,7 @@ class Health {
   virtual bool settled() { return true; }
   /// Not called before Server::serve.
   virtual boost::asio::awaitable<ClusterHealth> cluster(ClusterProbe probe) = 0;
-  /// What the start waits for, for administrators alone: it may name hosts. Empty: it is at work.
+  /// Why startup is waiting; empty if it is not. For administrators only, since it may name hosts.
   virtual std::string waits_for() const { return {}; }
 };
 
@@ -98,8 +98,9 @@ class Server {
     std::string access_log_path;  ///< "-" standard output, empty none.
     bool metrics_public = false;  ///< Otherwise /firn/metrics needs the metrics token.
     std::string metrics_token;
-    /// Idle keep-alive connections of a few hundred Spark executors fit; 16 KiB each. Beyond it a new one takes the
-    /// place of the one that has waited longest for a signed request; only when none waits is it told 503 SlowDown.
+    /// Enough for the idle keep-alive connections of a few hundred Spark executors, at 16 KiB each. At the limit, a new
+    /// connection evicts the one that has waited longest for a signed request. If none is waiting, it gets 503
+    /// SlowDown.
     std::size_t connections_max = 16'384;
     std::chrono::milliseconds lifecycle_day = std::chrono::hours(24);  ///< For expiry and restore dates.
     std::vector<std::string> trusted_proxies;  ///< Addresses and CIDR ranges whose X-Forwarded-* headers count.
@@ -112,22 +113,22 @@ class Server {
     Runtime& runtime;
     Health& health;
     Clock& clock;
-    /// If it is known already: who signs with it is told, before `serve`, what the start waits for.
+    /// Set if already known. Before `serve`, requests signed with it receive the reason why startup is waiting.
     RootCredential root = {};
     /// Receives the root's admin requests before `serve`, without their bodies. Errc::not_implemented becomes the 503.
     AdminHandler* startup = nullptr;
   };
 
-  /// Listens, and answers what load balancers ask; all other requests get 503, which clients try again. So a start that
-  /// takes long, or waits for other nodes, can be told from one that hangs.
+  /// Listens and serves health checks. All other requests get 503, which clients retry. This distinguishes a startup
+  /// that is slow or waiting for other nodes from one that hangs.
   static Result<std::unique_ptr<Server>> listen(Parts parts, Options options);
   virtual ~Server() = default;
   /// Adds a service (service.h), which is reachable once `serve` is called. From the main thread, before `serve`.
   virtual void mount(Mount mount) = 0;
   /// From the main thread, before `serve`.
   virtual void secure(Security security) = 0;
-  /// Requests are answered from now on. `admin` answers /firn/admin/v1/…; null: there is no such path. Both must
-  /// outlive the server. Once, from the main thread.
+  /// Starts serving requests. `admin` handles /firn/admin/v1/…, and null disables that path. Both must outlive the
+  /// server. Call once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;
   /// Opens the web console's port (console.h) with the same TLS, and returns its number. A failure leaves S3 as it is.
   /// `handler` must outlive the server. Once, from the main thread, after `serve`.

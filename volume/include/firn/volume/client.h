@@ -24,7 +24,7 @@ struct WrittenExtent {
   SetId set;
   SetEpoch epoch;  ///< Every shard was appended under this epoch.
   std::uint64_t length_bytes = 0;
-  erasure::ShardMask missing = 0;  ///< Shards left out because their drive was out: repair owes them.
+  erasure::ShardMask missing = 0;  ///< Shards skipped because their drive was out, and pending repair.
 };
 
 /// Part of an extent to read. `length_bytes` is the whole extent's: it gives the geometry.
@@ -37,7 +37,7 @@ struct ExtentPart {
 
 using ExtentsBySet = std::map<SetId, std::vector<ExtentId>>;
 
-/// What `Client::remove` could not do.
+/// The sets for which `Client::remove` failed.
 struct Untold {
   std::set<SetId> sets;  ///< With a drive that is in and may still hold their extents.
   std::string why;       ///< For the log.
@@ -56,11 +56,11 @@ class ExtentWriter {
   virtual ExtentId id() const = 0;
   /// Memory for the next bytes of the extent, at least one byte unless the extent is complete: fill a front part of it.
   virtual Task<MutableBytes> window() = 0;
-  /// `filled` bytes at the window's front are the extent's next ones. Checksums and parity read them now: the sooner
-  /// they are told after they were written or read, the more of them is still in the core's cache.
+  /// Appends the first `filled` bytes of the window to the extent. Checksums and parity are computed now, so call it
+  /// while the bytes are still in the CPU cache.
   virtual void advance(std::size_t filled) = 0;
-  /// Memory that `advance` will use for the next bytes, as far as the window reaches: whoever has time until then may
-  /// fetch it into the cache. The list lives until the next call.
+  /// The memory that `advance` will use for the rest of the window, which the caller may prefetch. The list is valid
+  /// until the next call.
   virtual std::span<const std::byte* const> alongside() = 0;
   /// After exactly the promised length. Errc::durability_unavailable when too few drives are in, insufficient_storage
   /// when one has no room. `window` answers the same as soon as that is certain. Where drives have failed, both wait
@@ -73,11 +73,10 @@ class ExtentWriter {
 
 /// Yields verified bytes of a list of extent parts, in order.
 ///
-/// Threads: one coroutine, on the io thread that made it.
-/// Memory: 1 MiB before the caller has come back once, then up to 4 MiB, taken from the client's read budget; the next
-/// chunk is asked for when the caller comes for it. Who finds the budget used up goes on in pieces of 64 KiB, one at a
-/// time, which any number of readers may hold. Where shards are rebuilt, the chunk of each one missing and the parity
-/// for it on top; going around a slow drive takes from the same budget, or from 16 MiB beside it.
+/// Threads: one coroutine, on the io thread that created the reader. Memory: 1 MiB until the caller's second read, then
+/// up to 4 MiB, from the client's read budget. Further chunks are requested as the caller reads. If the budget is
+/// exhausted, a reader continues with one 64 KiB piece at a time, which is always allowed. Rebuilding adds each missing
+/// chunk and its parity. Bypassing a slow drive uses the same budget, or a separate 16 MiB.
 class ExtentReader {
  public:
   virtual ~ExtentReader() = default;
@@ -97,11 +96,11 @@ struct DamagedRecord {
 
 /// Striping, encoding, placement and degraded reads over the drives of the cluster.
 ///
-/// Threads: any io thread; `connect`, `install_map` and `map` any thread. The runtime must outlive the client and
-/// whatever it has begun: writes and reads under way may end after the client, but tell no events any more. Memory:
-/// `Options::admission_bytes_max` over all writers; past it a writer's first `window` waits, and after `admission_wait`
-/// answers Errc::slow_down: who was let in keeps what a stripe needs. `Options::read_bytes_max` over all readers.
-/// Repair and verify hold up to 2(k+m) chunks each beside it: their callers bound how many run.
+/// Threads: any io thread; `connect`, `install_map` and `map` from any thread. The runtime must outlive the client and
+/// its I/O. Writes and reads may finish after the client is destroyed, but raise no events. Memory:
+/// `Options::admission_bytes_max` over all writers. Beyond that, a writer's first `window` waits, and fails with
+/// Errc::slow_down after `admission_wait`. An admitted writer keeps enough for one stripe. `Options::read_bytes_max`
+/// over all readers. Each repair or verify holds up to 2(k+m) more chunks, and their callers limit the concurrency.
 class Client {
  public:
   struct Options {
@@ -120,8 +119,7 @@ class Client {
   /// Called on an io thread. Must return at once.
   struct Events {
     std::function<void(DriveIndex, const Error&)> drive_failed;  ///< An append, sync or read failed: fence it.
-    /// A record that a read found bad or missing, and went around. Not told by `repair` and `verify`, which answer
-    /// masks.
+    /// Called for a corrupt or missing record that a read bypassed. `repair` and `verify` return masks instead.
     std::function<void(const DamagedRecord&)> record_damaged;
   };
 
@@ -147,8 +145,8 @@ class Client {
   /// Reads every record of the extent whole, verifies data against parity. Returns the mask of bad or missing shards.
   /// Errc::not_found, here and from `repair`, when no drive has the extent any more.
   virtual Task<erasure::ShardMask> verify(ExtentPart extent) = 0;
-  /// Tells every drive of the sets to forget their extents, durably, and each drive once. One that is out still holds
-  /// them when it returns.
+  /// Durably removes the extents from every drive of their sets, contacting each drive once. A drive that is out keeps
+  /// them.
   virtual boost::asio::awaitable<Untold> remove(ExtentsBySet extents) = 0;
 };
 

@@ -20,7 +20,7 @@ enum class DriveState : std::uint8_t {
 
 struct DriveEntry {
   DriveIndex index;
-  Uuid uuid;           ///< Of the drive that holds this place today; a replacement has another.
+  Uuid uuid;           ///< The physical drive now at this index. A replacement has a new UUID.
   std::string domain;  ///< Failure domain: the node; in the embedded default each drive is its own.
   DriveState state = DriveState::in;
   std::string zone = {};  ///< Where the node stands, if all have told.
@@ -32,12 +32,12 @@ struct DriveEntry {
 struct Move {
   std::uint8_t shard = 0;
   DriveIndex from;
-  Uuid from_uuid;  ///< Zero: the drive is given up. What it holds is rebuilt, and counts no more, should it return.
+  Uuid from_uuid;  ///< Zero if the drive was declared lost. Its shards are rebuilt, and ignored if it returns.
   bool done = false;
 };
 
-/// k+m places. Shard i of every extent of the set is on `members[i]`, or still on the drive it moves from; a drive may
-/// hold more than one place.
+/// k+m shard slots. Shard i of every extent of the set is on `members[i]`, or still on the source of a move. A drive
+/// may have more than one slot.
 struct StripeSet {
   SetId id;
   SetEpoch epoch;
@@ -48,7 +48,7 @@ struct StripeSet {
 
   /// The last move of the shard; null when it never moved.
   const Move* find_move(std::uint8_t shard) const;
-  /// Of a move under way: where the shard's records may still lie.
+  /// The source of a move in progress, which may still have the shard's records.
   std::optional<DriveIndex> moves_from(std::uint8_t shard) const;
 };
 
@@ -68,9 +68,9 @@ struct ClusterMap {
 /// No zone has more than m of all the set's shards, those that are out included: else it could not be written at all.
 bool bears_the_loss_of_a_zone(const ClusterMap& map, const StripeSet& set);
 
-/// The fewest shards a write to `set` must have synced: all whose drive is in, and at least k + f, where f is the most
-/// shards of the set in one failure domain that is still in. That is the zone where the set is spread over zones so
-/// that it bears the loss of any, and the drive's domain where it is not. `required > available` means 503.
+/// The fewest shards that a write to `set` must sync: all whose drive is in, and at least k + f. f is the largest
+/// number of the set's shards in one failure domain that is still in. The failure domain is the zone if the set
+/// tolerates the loss of any zone, and otherwise the drive's domain. `required > available` means 503.
 struct WriteQuorum {
   erasure::ShardMask available = 0;  ///< Shards whose drive is in: every one must be synced.
   unsigned required = 0;

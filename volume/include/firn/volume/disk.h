@@ -26,10 +26,10 @@ struct ReadPart {
 
 /// An open file. Real: O_DIRECT through io_uring or a thread pool. Tests: SimDisk.
 ///
-/// Threads: any io thread; completes on the caller's.
-/// Durability: what `write` finished before `sync` was called survives power loss once that returns.
-/// Errc::request_timeout from any call: the drive does not answer. The call may still come to pass, and its memory is
-/// left alone until then, if it is a Buffer's: whoever has it may give it up, but must not use it again.
+/// Threads: any io thread; completes on the caller's. Durability: writes that completed before a `sync` was called
+/// survive power loss once it returns. Any call fails with Errc::request_timeout if the drive does not respond. The
+/// call may still take effect, and its memory stays pinned until then if it is a Buffer. The owner may free that
+/// Buffer, but must not reuse it.
 class DiskFile {
  public:
   virtual ~DiskFile() = default;
@@ -78,15 +78,15 @@ class Disk {
   virtual Task<> make_directories(std::string directory) = 0;  ///< With its parents; each new name is synced.
   /// The whole of a small file. Errc::not_found.
   virtual Task<std::string> read_small(std::string path) = 0;
-  /// Replaces a small file so that after power loss either the old or the new one is there, whole: a temporary beside
-  /// it, fsync, rename, fsync of the directory.
+  /// Replaces a small file atomically, even across power loss: writes a temporary file, fsyncs it, renames it, and
+  /// fsyncs the directory.
   virtual Task<> replace_small(std::string path, std::string content) = 0;
   virtual Task<> remove(std::string path) = 0;  ///< Removing what is not there succeeds.
   virtual Task<> sync_directory(std::string directory) = 0;
   virtual Task<DiskSpace> space(std::string directory) = 0;
   /// Errc::already_exists when somebody else holds it.
   virtual Task<std::unique_ptr<DiskLock>> lock(std::string path) = 0;
-  /// The same file systems for whoever opens one drive: what hangs there is waited for by `calls` alone.
+  /// A view of the same file systems for one drive, so that a hung operation blocks only `calls`.
   virtual std::shared_ptr<Disk> for_drive(std::shared_ptr<DriveCalls> /*calls*/) {
     return {std::shared_ptr<Disk>(), this};
   }

@@ -22,12 +22,12 @@ namespace firn::volume {
 /// A file that may lie in a directory before it is formatted: docs/formats/drive.md.
 inline constexpr std::string_view kRestoreMark = "restoring";
 
-/// What a drive directory says of itself. Written once, by `Drive::format`.
+/// The identity stored in a drive directory. Written once, by `Drive::format`.
 struct DriveIdentity {
   Uuid cluster;
   Uuid drive;
   DriveIndex index;
-  erasure::Shape shape;             ///< Of the cluster at first start.
+  erasure::Shape shape;             ///< The cluster's shape at the first start.
   std::uint16_t drives = 0;         ///< Number of drives at first start.
   std::uint64_t segment_bytes = 0;  ///< 0 when formatting: chosen by the size of the drive.
   UnixMs created_unix_ms = 0;
@@ -49,7 +49,7 @@ struct DriveInspection {
 /// How far a drive is with reading all it holds on schedule. Kept across restarts.
 struct ScrubRound {
   UnixMs begun_unix_ms = 0;  ///< 0: there is no schedule.
-  UnixMs ended_unix_ms = 0;  ///< Of the round before; 0: there was none.
+  UnixMs ended_unix_ms = 0;  ///< The end of the previous round. 0 if there was none.
   RecordKey after;           ///< The last record that was read.
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;
@@ -68,7 +68,7 @@ struct WriteCalls {
   CallCount syncs;
 };
 
-/// What a drive counts since it was opened, for metrics.
+/// A drive's counters since it was opened, for metrics.
 struct DriveStats {
   std::uint64_t appends = 0;
   std::uint64_t appended_bytes = 0;
@@ -79,8 +79,8 @@ struct DriveStats {
   /// The lowest lease of records that a scan, or the rebuild of a lost index, brought back: among them may be some that
   /// had been removed. Told at every start until `recovery_noted`.
   std::optional<LeaseId> recovered_from;
-  /// Its index was rebuilt: what lay in sectors that can't be read is not in it, and nobody may know. Told at every
-  /// start until `rebuild_noted`.
+  /// The index was rebuilt, so records in unreadable sectors may be missing unnoticed. Set at every start until
+  /// `rebuild_noted`.
   bool rebuilt = false;
   std::uint64_t records_torn = 0;  ///< Seen by the scan, but not whole: never acknowledged.
   std::uint64_t segments_recycled = 0;
@@ -95,7 +95,7 @@ struct ScrubReport {
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;
   std::uint64_t damaged = 0;
-  std::uint64_t untaken = 0;  ///< Of the damaged: nobody could see to them.
+  std::uint64_t untaken = 0;  ///< Damaged records that `on_damaged` did not accept.
 };
 
 /// One drive: a directory with identity, segments and an index.
@@ -122,13 +122,13 @@ class Drive : public DriveService {
     std::chrono::milliseconds recycle_grace{60'000};
     /// Bound on reads plus writes of rewriting, which competes with clients.
     std::uint64_t rewrite_bytes_per_second = 64ULL << 20;
-    /// All records are read and verified once in this time, evenly over it; 0: only when asked. Damage goes to
+    /// All records are verified once per period, at an even pace. 0: only on request. Damage is reported to
     /// `on_damaged`.
     std::chrono::milliseconds scrub_period{0};
     /// Why the drive has fenced itself: a write or sync failed, or reads of several records.
     std::function<void(DriveIndex, const Error&)> on_fenced;
-    /// Found damaged while scrubbing (asked or on schedule) or rewriting. False: nobody can see to it now; the schedule
-    /// comes to the record again. On any thread.
+    /// Called on any thread for damage that a scrub or a rewrite finds. Returns false if the report cannot be handled
+    /// now. The scheduled scrub then revisits the record.
     std::function<bool(const DamagedRecord&)> on_damaged;
   };
 
@@ -145,12 +145,12 @@ class Drive : public DriveService {
   virtual const DriveIdentity& identity() const = 0;
   /// No longer taking appends, because something failed or `fence` was called.
   virtual bool fenced() const = 0;
-  /// Whether it is fenced for what may pass: it did not answer, or its index is damaged, which `open` rebuilds.
+  /// Whether the drive is fenced for a recoverable reason: a timeout, or a damaged index, which `open` rebuilds.
   virtual bool may_recover() const = 0;
-  /// The same, and it has answered all that it was asked since.
+  /// The same, and all its outstanding calls have completed.
   virtual bool may_be_reopened() const = 0;
-  /// What its index can't tell nobody finds, and nothing of it is removed, until it is opened again. On the thread that
-  /// stops it.
+  /// Records in a damaged part of the index cannot be found or removed until the drive is reopened. Call on the thread
+  /// that stops the drive.
   virtual bool index_damaged() const = 0;
   /// Refuses appends, syncs and removals from now on with Errc::drive_out. Reads go on.
   virtual void fence(Error reason) = 0;
@@ -160,12 +160,12 @@ class Drive : public DriveService {
   virtual WriteCalls write_calls() const = 0;
   /// Rewrites and syncs a small file, and counts as a sync. It shows whether a drive that gets no writes still stalls.
   virtual Task<> probe() = 0;
-  /// From which lease on records came back is recorded elsewhere: the next start need not tell it again.
+  /// Confirms that the first lease with recovered records is stored elsewhere, so the next start need not report it.
   virtual Task<> recovery_noted() = 0;
-  /// What a rebuilt index lacks is recorded elsewhere.
+  /// Confirms that the records missing from a rebuilt index are recorded elsewhere.
   virtual Task<> rebuild_noted() = 0;
-  /// Forgets these records, but for those appended under an epoch after `until`: what a shard left behind whose place
-  /// has moved to another drive. Durable after `sync_index`.
+  /// Removes the records left behind by a slot that has moved to another drive, except those appended in an epoch after
+  /// `until`. Durable after `sync_index`.
   virtual Task<> remove_left(std::vector<RecordKey> keys, SetEpoch until) = 0;
   /// Reads every record the index knows and verifies all of it; damage goes to `on_damaged`. Ends early with
   /// Errc::cancelled when the drive stops. `bytes_per_second` 0: unbounded.

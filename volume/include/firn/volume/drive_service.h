@@ -26,7 +26,7 @@ struct Append {
   MutableBytes record;
 };
 
-/// What a drive says of one record it holds.
+/// A drive's description of one of its records.
 struct RecordInfo {
   RecordKey key;
   SetId set;
@@ -35,8 +35,8 @@ struct RecordInfo {
   std::uint64_t extent_bytes = 0;
 };
 
-/// Verified by whoever receives it: the header page as read, and behind it whole blocks of the chunk from `first_block`
-/// on. In one run of memory, as on the drive: from the first block on they are one read.
+/// The header page as read, followed by full blocks of the chunk from `first_block` on. The receiver verifies them.
+/// They are contiguous, as on the drive, so a range from block 0 takes one read.
 struct RecordBytes {
   RecordBytes() = default;
   explicit RecordBytes(std::size_t blocks_bytes) : memory(kPageBytes + blocks_bytes) {}
@@ -52,9 +52,9 @@ struct RecordBytes {
 };
 
 struct DriveUsage {
-  std::uint64_t capacity_bytes = 0;   ///< What segments may take, the reserve excluded.
+  std::uint64_t capacity_bytes = 0;   ///< The space available to segments, excluding the reserve.
   std::uint64_t allocated_bytes = 0;  ///< In segments that hold records; at most the capacity.
-  std::uint64_t live_bytes = 0;       ///< Of records that are still referenced as far as the drive knows.
+  std::uint64_t live_bytes = 0;       ///< The size of the records that the drive considers referenced.
 };
 
 /// One drive as its clients see it: local, or on another node.

@@ -24,7 +24,7 @@ inline constexpr std::uint64_t kRecordMagic = 0x0D5243524E524946ULL;  // "FIRNRC
 /// human version. Written together with its chunk, never changed in place.
 struct RecordHeader {
   std::uint64_t magic;
-  std::uint64_t header_xxh3;  ///< Of the page with this field zero; checked before any other field is believed.
+  std::uint64_t header_xxh3;  ///< Covers the page with this field zeroed. Checked before any other field.
   std::uint16_t version;
   std::uint8_t shard;        ///< 0..k-1 data, k..k+m-1 parity.
   std::uint8_t data_shards;  ///< k and m of the set when this was written: a record explains itself.
@@ -36,14 +36,14 @@ struct RecordHeader {
   std::uint64_t counter;
   std::uint64_t extent_bytes;  ///< Length of the whole extent: gives every stripe's geometry.
   std::uint32_t stripe;
-  std::uint32_t chunk_bytes;  ///< Of every shard of this stripe; a multiple of kBlockBytes.
+  std::uint32_t chunk_bytes;  ///< The same for every shard of the stripe. A multiple of kBlockBytes.
   std::uint32_t
       stored_bytes;       ///< Payload that follows this page on disk, whole blocks; the rest of the chunk is zeros.
   std::uint32_t segment;  ///< Where it was written: catches misdirected writes.
   std::uint32_t segment_incarnation;
   std::uint32_t reserved1;      ///< Zero.
-  std::uint64_t segment_nonce;  ///< Of the segment's header: tells this incarnation's records from older ones.
-  std::uint64_t offset_bytes;   ///< Of this header in its segment.
+  std::uint64_t segment_nonce;  ///< From the segment header. Distinguishes records of older incarnations.
+  std::uint64_t offset_bytes;   ///< This header's offset in its segment.
   std::uint8_t cluster[16];
   std::uint64_t owner_bucket;            ///< A hint for people and fsck; no decision reads it.
   std::uint64_t written_unix_ms;         ///< For people; no decision reads it.

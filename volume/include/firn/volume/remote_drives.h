@@ -23,8 +23,8 @@ struct PeerAddress {
   std::uint16_t port = 0;
 };
 
-/// The addresses of a name, by the machine's resolver. Nothing ends a look-up that has begun: where a name server is
-/// gone it may take a minute.
+/// Resolves a name with the system resolver. A lookup cannot be cancelled, and may take a minute if a name server is
+/// down.
 Result<std::vector<boost::asio::ip::address>> look_up_name(const std::string& host);
 
 /// A drive on another node, for as long as that node has it open: a drive that was opened again is another service.
@@ -38,7 +38,7 @@ struct RemoteDrive {
 struct PeerStatus {
   NodeId node;
   bool reachable = false;
-  /// It fell silent, or its machine answers that no process listens there: more than a connection that was cut.
+  /// The peer timed out or its host refuses connections. A dropped connection alone does not count.
   bool gone = false;
   std::string why_not;  ///< Why the last attempt to reach it failed; empty while it is reachable.
   std::size_t drives = 0;
@@ -48,20 +48,19 @@ struct PeerStatus {
 /// thread and peer, opened when first needed and again by itself; the first io thread's is kept up always and shows
 /// whether the peer is there and which drives it serves.
 ///
-/// Threads: any; drives' calls on io threads, each over its own thread's connection. Events come on the first io thread
-/// and must return at once. Memory: a few KB per connection, and what callers ask for; appended bytes are sent from the
-/// caller's memory, bytes read are received into the buffers the caller gets.
-/// A peer that can't be reached, or falls silent, answers Errc::drive_unreachable; whether an append or removal under
-/// way then happened is not known.
+/// Threads: any; drive calls on io threads, each over its thread's connection. Events run on the first io thread and
+/// must not block. Memory: a few KB per connection, plus the requested data. Appends are sent from the caller's memory,
+/// and reads are received into the returned buffers. If a peer is unreachable or times out, calls fail with
+/// Errc::drive_unreachable, and the outcome of an append or removal is unknown.
 class RemoteDrives {
  public:
   struct Options {
     ClusterIdentity identity;
     std::chrono::milliseconds connect_timeout{2'000};  ///< Name, connection and handshake together.
-    std::chrono::milliseconds silence_max{3'000};      ///< A peer with something to answer is heard every half second.
-    std::chrono::milliseconds answer_timeout{30'000};  ///< Of one request, however lively the peer is.
-    /// What is asked of one drive at a time; the rest waits here. Three whole records keep it and the network busy, and
-    /// eight nodes can ask for so much before their requests are refused (ShardServer::Options::drive_bytes_max).
+    std::chrono::milliseconds silence_max{3'000};  ///< A peer with pending requests sends a frame every half second.
+    std::chrono::milliseconds answer_timeout{30'000};  ///< Per request, even if the peer is alive.
+    /// The limit on bytes in flight per drive. Further requests queue locally. Three full records saturate drive and
+    /// network, and eight nodes can each send this much within ShardServer::Options::drive_bytes_max.
     std::uint64_t drive_bytes_max = 4ULL << 20;
     std::chrono::milliseconds retry_min{100};  ///< Between attempts to connect; doubles up to `retry_max`.
     std::chrono::milliseconds retry_max{1'000};

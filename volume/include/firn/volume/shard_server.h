@@ -26,14 +26,14 @@ class ShardServer {
     ClusterIdentity identity;
     std::string host = "0.0.0.0";
     std::uint16_t port = 0;  ///< 0: any free one.
-    /// What one drive has to do for its peers: some thirty records, or two thousand small requests, more than keeps any
-    /// busy. Beyond it they are told Errc::slow_down at once, while the other drives' requests go on.
+    /// The limit on one drive's pending work for peers: about 30 records or 2,000 small requests, which saturates any
+    /// drive. Further requests fail at once with Errc::slow_down. Other drives are unaffected.
     std::uint64_t drive_bytes_max = 32ULL << 20;
     /// Answers that peers have yet to take, over all connections: as much as several that hang at once leave lying.
     /// Beyond it a peer is not listened to before it has taken its own.
     std::uint64_t answer_bytes_max = 128ULL << 20;
-    /// One per io thread of every peer, with room for those that come again before the old ones are missed. Beyond it a
-    /// new one takes the place of the one that has been longest without proving itself; peers that have keep theirs.
+    /// One per io thread of every peer, plus room for reconnections before the old connections time out. At the limit,
+    /// a new connection evicts the oldest unauthenticated one. Authenticated connections are never evicted.
     std::size_t connections_max = 4096;
     /// If set, raises `connections_max` to what the cluster needs at its current size. Called on an io thread.
     std::function<std::size_t()> connections_needed = {};
@@ -45,10 +45,9 @@ class ShardServer {
   virtual ~ShardServer() = default;
 
   virtual std::uint16_t port() const = 0;
-  /// From now on `drive` answers for its index; peers are told within half a second. Another one in its place is
-  /// withdrawn.
+  /// Serves `drive` at its index, withdrawing any previous drive there. Peers are notified within half a second.
   virtual void serve(std::shared_ptr<DriveService> drive, Uuid uuid) = 0;
-  /// Requests for it answer Errc::drive_out from now on; those under way end by themselves.
+  /// New requests for the drive fail with Errc::drive_out. Requests in flight finish.
   virtual void withdraw(DriveIndex drive) = 0;
   /// Ends every connection once its requests under way have ended. The last call, before the drives and the runtime
   /// stop.

@@ -22,7 +22,7 @@ class StripeGeometry {
   std::uint32_t chunk_bytes(std::uint32_t stripe) const;
   /// Bytes of the extent that data shard `shard` of `stripe` holds; 0 past the extent's end.
   std::uint32_t data_bytes(std::uint32_t stripe, std::uint8_t shard) const;
-  /// What the record of any shard, parity included, stores after its header page: whole blocks.
+  /// The bytes after the header page in a data or parity shard's record, in full blocks.
   std::uint32_t stored_bytes(std::uint32_t stripe, std::uint8_t shard) const;
 
   /// A place in the extent.

@@ -18,9 +18,9 @@ namespace firn::server {
 
 /// Keeps the cluster map true: records which drives are out, and tells the volume tier.
 ///
-/// A change is recorded in metadata first, so that no commit under an older epoch can pass; then writers learn of it;
-/// then, while others may be made already, the drives are told to refuse appends of the older epoch. Threads: `put_out`
-/// and `put_in` from anywhere; the work runs on io thread 0, one change after another.
+/// A change is first recorded in the metadata, so that no commit with an older epoch can succeed. Writers then get the
+/// new map. Last, the drives are fenced against appends of the older epoch, which may overlap with later changes.
+/// Threads: `put_out` and `put_in` (mark out, mark in) from any; changes run one at a time on io thread 0.
 class MapKeeper {
  public:
   struct Parts {
@@ -29,7 +29,7 @@ class MapKeeper {
     volume::Client& volumes;
     /// Null when the drive is absent.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> drive;
-    /// A drive was put out while running: the metadata log must do without it too.
+    /// Called when a drive is marked out at run time, so that the metadata log drops it too.
     std::function<boost::asio::awaitable<void>(DriveIndex)> drive_lost;
   };
   explicit MapKeeper(Parts parts);

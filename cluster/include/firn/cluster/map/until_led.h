@@ -11,8 +11,8 @@
 
 namespace firn::server {
 
-/// Does `step` of a start again for as long as no node leads the metadata, or nobody knows what became of it: that is a
-/// matter of time, and no reason to end. `step` may take effect more than once. On io thread 0.
+/// Retries a startup `step` while there is no leader or the outcome is unknown, since both are transient. `step` must
+/// be idempotent. On io thread 0.
 template <class T>
 Task<T> until_led(std::function<Task<T>()> step, std::function<bool()> give_up) {
   constexpr std::chrono::milliseconds kPause{200};

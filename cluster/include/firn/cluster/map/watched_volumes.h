@@ -15,7 +15,7 @@ class WritesUnderWay {
  public:
   void begin(std::uint64_t version);
   void end(std::uint64_t version);
-  /// Of the oldest one; `newest` when there is none.
+  /// The oldest map version in use, or `newest` if there is none.
   std::uint64_t oldest(std::uint64_t newest) const;
 
  private:
@@ -23,7 +23,7 @@ class WritesUnderWay {
   std::map<std::uint64_t, std::size_t> counts_;  // Guarded by mutex_.
 };
 
-/// A volume client that can say when nobody writes any more to sets that were closed.
+/// A volume client that tracks writers, to detect when all writes to closed sets have ended.
 ///
 /// Threads, durability, memory: those of the client below it.
 class WatchedVolumes final : public volume::Client {

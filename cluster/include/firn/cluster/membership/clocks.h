@@ -16,15 +16,15 @@ namespace firn::server {
 /// Threads: any. Memory: some numbers for each node.
 class ClockComparison final : public Clock {
  public:
-  /// From here on it is warned of. Nodes say the time within a second.
+  /// The clock skew that triggers a warning. Reported times are accurate to a second.
   static constexpr std::chrono::minutes kApartMax{1};
-  /// What was said longer ago counts no more: the node may have been put right since.
+  /// Older reports are ignored: the node's clock may have been corrected since.
   static constexpr std::chrono::minutes kHeardWithin{1};
 
   explicit ClockComparison(const Clock& clock) : clock_(clock) {}
 
-  /// The time as the node has just said it; 0: it does not, as older releases. Warns when it has begun to be too far
-  /// from this node's, and returns whether it has.
+  /// Records the time that a node just reported; 0 from older releases. Warns and returns true when its skew first
+  /// exceeds the limit.
   bool heard(NodeId node, std::uint64_t unix_ms);
   /// By how much each node's is ahead of this one's; negative where it is behind.
   std::map<NodeId, std::chrono::seconds> ahead() const;

@@ -11,8 +11,8 @@
 
 namespace firn::server {
 
-/// What a node that is about to stop waits for before its drives go out: that new extents go elsewhere, and that those
-/// begun before are written. No I/O, no clock.
+/// Decides when a stopping node's drives can be marked out: new extents must go elsewhere, and earlier writes must have
+/// finished. No I/O, no clock.
 ///
 /// Threads: io thread 0.
 class Departure {
@@ -25,12 +25,12 @@ class Departure {
 
   Departure(NodeId own, Time now) : own_(own), begun_(now) {}
 
-  /// By the map and what the nodes say now. Asked again and again until it is true.
+  /// Decides from the map and the latest heartbeats. Poll until it returns true.
   bool may_leave(const metadata::MapRecord& map, const std::vector<Hello>& hellos, Time now);
 
  private:
   struct Closed {
-    std::uint64_t version = 0;  ///< Of the first map seen that says so.
+    std::uint64_t version = 0;  ///< The first map version seen with the drives closed.
     Time at{};
   };
   const NodeId own_;

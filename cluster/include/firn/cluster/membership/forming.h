@@ -13,16 +13,16 @@
 
 namespace firn::server {
 
-/// What a node that has never had metadata knows of itself.
+/// The local state of a node that has never had metadata.
 struct Newcomer {
   NodeId node;
-  std::size_t nodes = 0;  ///< Of the list; this one counts.
+  std::size_t nodes = 0;  ///< The length of the node list, including this node.
   std::uint64_t list_hash = 0;
   std::uint16_t metadata_groups = 1;
   std::uint16_t drive_count = 0;
-  Uuid cluster;                         ///< Of drives that an unfinished start has formatted; else zero.
-  std::uint16_t drives_total = 0;       ///< As those drives say.
-  std::optional<erasure::Shape> shape;  ///< As those drives say, or as asked for.
+  Uuid cluster;                         ///< From drives that an interrupted start formatted. Otherwise zero.
+  std::uint16_t drives_total = 0;       ///< From the same drives.
+  std::optional<erasure::Shape> shape;  ///< From the same drives, or as configured.
   /// For a new cluster, if no node has a `shape`.
   std::optional<erasure::Shape> initial_shape;
   bool has_records = false;                ///< Objects' bytes are on its drives.
@@ -36,10 +36,10 @@ bool key_is_rejected(const std::map<NodeId, Result<Hello>>& answers);
 /// Whether a peer has another number than its position in the list, or a cluster whose numbering is not that list.
 bool numbering_differs(std::uint64_t list_hash, const std::map<NodeId, Result<Hello>>& answers);
 
-/// What it is to do next.
+/// The node's next step in forming or joining a cluster.
 struct FormingStep {
   enum class Kind : std::uint8_t {
-    wait,   ///< `why` says for what.
+    wait,   ///< `why` gives the reason.
     begin,  ///< The first of a new cluster: it has no id yet, or the one of `cluster`.
     join,   ///< The cluster there is.
   };
@@ -49,17 +49,17 @@ struct FormingStep {
   erasure::Shape shape;
   std::uint16_t drives_total = 0;
   std::vector<DriveIndex> own;              ///< This node's drives.
-  std::vector<std::uint16_t> drive_counts;  ///< Of all nodes in their order, for `begin`.
+  std::vector<std::uint16_t> drive_counts;  ///< For `begin`: one count per node, in node order.
 };
 
-/// Decides from the peers' answers; no answer yet, or none any more, is an Error.
+/// Decides from the peers' responses. A peer that is not responding is represented by an Error.
 ///
 /// A cluster begins on node 1 alone, when every other node has answered that it has never heard of one. So there is
 /// never a second beginning, whichever nodes are missing or were wiped.
 /// Errc::invalid_argument with a message for people when this node can't become part of the cluster as it is.
 Result<FormingStep> next_step(const Newcomer& self, const std::map<NodeId, Result<Hello>>& answers);
 
-/// The drives of `node` when nodes have so many each: node 1's come first.
+/// The drives of `node`, given each node's drive count. Node 1's drives come first.
 std::vector<DriveIndex> drives_of(NodeId node, const std::vector<std::uint16_t>& drive_counts);
 
 /// The drives of a node after a recovery, when the map may know more or fewer than it has: the `formatted` ones and, if

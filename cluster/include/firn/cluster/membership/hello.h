@@ -19,48 +19,48 @@ namespace firn::server {
 /// when they are at most one apart.
 inline constexpr std::uint32_t kClusterRelease = 2;
 
-/// What a node says of itself to one that asks: to form a cluster, to join one, and to show that it lives.
+/// A heartbeat: the state that a node reports to a peer, for cluster formation, joining and failure detection.
 struct Hello {
   std::uint32_t release = kClusterRelease;
   /// The highest feature level that the node supports. If the message omits it, it equals `release`.
   std::uint32_t feature_level = metadata::kFeatureLevel;
   NodeId node;
-  std::uint64_t list_hash = 0;  ///< Of the list of nodes it was given.
+  std::uint64_t list_hash = 0;  ///< The hash of its configured node list.
   Uuid cluster;                 ///< Zero while it knows of none.
-  bool begun = false;           ///< It has had metadata: the cluster has begun.
+  bool begun = false;           ///< It has had metadata, so the cluster exists.
   std::uint16_t drive_count = 0;
-  std::uint16_t drives_total = 0;       ///< Of the cluster when it began; 0 if not known.
+  std::uint16_t drives_total = 0;       ///< At cluster creation. 0 if unknown.
   std::optional<erasure::Shape> shape;  ///< The cluster's, or the one it was asked to begin with.
-  std::vector<DriveIndex> yours;        ///< The drives of whoever asks, as far as it knows.
+  std::vector<DriveIndex> yours;        ///< The requester's drives, as far as known.
   struct Drive {
     DriveIndex index;
     Uuid uuid;
-    bool well = false;                 ///< Open, not failed, and on the list of what it owes is all that it owes.
-    std::uint64_t capacity_bytes = 0;  ///< Of its file system; 0: not said, as by nodes of older releases.
+    bool well = false;                 ///< Healthy: open, not failed, and all its missing shards are queued for repair.
+    std::uint64_t capacity_bytes = 0;  ///< File system size. 0: not reported, as in older releases.
     bool keeps_metadata = true;        ///< One of the node's start. Older releases don't say.
     DriveCondition condition = {};
     friend bool operator==(const Drive&, const Drive&) = default;
   };
   std::vector<Drive> drives;               ///< Its own, once they are open.
-  std::uint16_t metadata_groups = 1;       ///< As it was told.
+  std::uint16_t metadata_groups = 1;       ///< As configured.
   LeaseId first_open_lease;                ///< The lowest under which it may still write; 0: it has none yet.
   std::vector<LeaseId> other_open_leases;  ///< The same of metadata groups 1 and up.
-  std::vector<std::uint64_t> reads_since;  ///< Of each metadata group, as Store has it. Older releases don't say.
-  bool serving = false;                    ///< It answers S3 clients.
-  bool leaving = false;            ///< It stops, and waits for its drives to be out. Absent in what older releases say.
-  bool closing = false;            ///< It is about to stop: no new extent is to need its drives.
+  std::vector<std::uint64_t> reads_since;  ///< Store::reads_since by group. Empty in older releases.
+  bool serving = false;                    ///< It serves S3 clients.
+  bool leaving = false;  ///< It is stopping, and waits for its drives to be marked out. Absent in older releases.
+  bool closing = false;  ///< It is about to stop: new extents must avoid its drives.
   std::uint64_t writes_since = 0;  ///< The map's version that its oldest write under way began with.
-  std::vector<NodeId> unreached;   ///< Whose drives it has no connection to.
+  std::vector<NodeId> unreached;   ///< The nodes whose drives it cannot reach.
   std::string host;                ///< Where it is reached, as its own list says.
   std::uint16_t port = 0;
   std::string zone;                           ///< Where it stands; empty: it was not told.
-  bool retired = false;                       ///< Whoever asks is retired, as this node knows.
-  std::uint64_t moving_bytes_per_second = 0;  ///< Of shards that come to its drives.
-  /// Of extents that it makes whole. Older releases don't say: they leave that to the node that leads.
+  bool retired = false;                       ///< The requester is known to be retired.
+  std::uint64_t moving_bytes_per_second = 0;  ///< The rate at which shards move to its drives.
+  /// The node's repair rate. Unset in older releases, where only the leader repairs.
   std::optional<std::uint64_t> repairing_bytes_per_second;
   std::uint64_t repairs_failing = 0;  ///< Extents whose last repair on this node failed. Older releases send none.
-  std::uint16_t root_digest = 0;      ///< Of the root credential it was given; 0: not said.
-  std::uint64_t history = 0;          ///< Of its metadata, as Node has it. Older releases know of none.
+  std::uint16_t root_digest = 0;      ///< The digest of its root credential. 0: not reported.
+  std::uint64_t history = 0;          ///< Its metadata's recovery generation. Absent in older releases.
   std::uint64_t unix_ms = 0;          ///< The time by its clock; 0: not said, as by nodes of older releases.
   std::string version;                ///< For display. Empty from older releases, which send no uptime either.
   std::uint64_t uptime_seconds = 0;
@@ -84,8 +84,8 @@ struct Hello {
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };
 
-/// JSON with all fields, but for those of several metadata groups where there is one; unknown ones are passed over, so
-/// that a later release may add some.
+/// Encodes all fields as JSON, except the multi-group fields if there is one metadata group. Decoding skips unknown
+/// fields, so that later releases can add some.
 std::string encode(const Hello& hello);
 /// Errc::corrupt for what is not one; unsupported_version for a release that is more than one apart.
 Result<Hello> decode_hello(std::string_view text);

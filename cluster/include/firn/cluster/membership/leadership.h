@@ -15,8 +15,7 @@
 
 namespace firn::server {
 
-/// What runs once in a cluster, on the node that leads the metadata: it watches the others, records which drives are
-/// out and in, and has garbage collection running.
+/// The duties of the metadata leader: monitors the other nodes, marks drives out and in, and runs garbage collection.
 ///
 /// Threads: io thread 0.
 class Leadership {
@@ -27,44 +26,44 @@ class Leadership {
   struct Parts {
     Runtime& runtime;
     MapKeeper& keeper;
-    /// Who is of the cluster now.
+    /// The current members of the cluster.
     std::function<std::vector<NodeId>()> roster;
-    /// What else is done after each look at the others.
+    /// Called after each poll of the other nodes.
     std::function<boost::asio::awaitable<void>()> after_look = {};
-    /// What every node does as often, whether it leads or not.
+    /// Called at the same interval on every node, leader or not.
     std::function<boost::asio::awaitable<void>()> always = {};
     std::function<bool()> leads;
     std::function<bool()> closing;
-    /// This node's, and those of the others of its cluster that answer.
+    /// The heartbeats of this node and of all members that respond.
     std::function<boost::asio::awaitable<std::vector<Hello>>()> hellos;
     /// The other nodes that are known to be gone, if they don't answer. May be empty: then silence alone counts.
     std::function<std::vector<NodeId>()> gone;
     /// Starts it; from now on this node leads.
     std::function<objects::Maintenance*()> begin_maintenance;
-    /// It leads no longer.
+    /// Called when this node loses leadership.
     std::function<boost::asio::awaitable<void>()> end_maintenance;
   };
   explicit Leadership(Parts parts) : parts_(std::move(parts)), pause_(parts_.runtime.io(0)) {}
 
   /// Until `closing`. Maintenance may run when it returns.
   boost::asio::awaitable<void> run();
-  /// Something has changed about the other nodes, or about who leads: looks at once.
+  /// Polls immediately. Call it when a peer's state or the leader has changed.
   void wake();
-  /// Of a metadata group. 0 while this node does not lead, or has not heard of them all.
+  /// See Liveness. 0 unless this node is the leader and has had a heartbeat from every node.
   LeaseId first_open_lease(metadata::GroupId group = {}) const {
     return liveness_ ? liveness_->first_open_lease(group) : LeaseId{0};
   }
-  /// The same of the nodes heard lately alone, as Liveness has it.
+  /// The same, counting only nodes with a recent heartbeat.
   LeaseId first_open_lease_heard(metadata::GroupId group = {}) const {
     return liveness_ ? liveness_->first_open_lease_heard(group, std::chrono::steady_clock::now()) : LeaseId{0};
   }
-  /// Of a metadata group, as Liveness has it; 0 while this node does not lead.
+  /// See Liveness. 0 unless this node is the leader.
   std::uint64_t reads_since(metadata::GroupId group) const {
     return liveness_ ? liveness_->reads_since(group, std::chrono::steady_clock::now()) : 0;
   }
   /// The node answers clients, and stays.
   bool serves(NodeId node) const { return liveness_ && liveness_->stays(node, std::chrono::steady_clock::now()); }
-  /// This node leads, and the other one does not rebuild what its drives lack.
+  /// Whether this node, as leader, must repair for a node that does not repair its own drives.
   bool repairs_for(NodeId node) const {
     return liveness_ && !liveness_->repairs(node, std::chrono::steady_clock::now());
   }
@@ -87,7 +86,7 @@ class Leadership {
   objects::Maintenance* maintenance_ = nullptr;
   bool some_are_cut_off_ = false;
   std::set<DriveIndex> closed_;
-  std::uint64_t provided_version_ = 0;  // Of the last map that was given sets without `closed_`.
+  std::uint64_t provided_version_ = 0;  // The last map that got sets avoiding `closed_`.
 };
 
 }  // namespace firn::server

@@ -14,8 +14,8 @@
 
 namespace firn::server {
 
-/// Which drives are in and out, as the node that leads the metadata sees the others. It alone decides that; what it
-/// decides is a change of the map. No I/O, no clock.
+/// The leader's failure detector. It alone decides which drives are in and out, and returns the decisions as map
+/// changes. No I/O, no clock.
 ///
 /// Threads: io thread 0.
 class Liveness {
@@ -29,11 +29,11 @@ class Liveness {
   /// to them fails. Each tries once a second. Longer would be wrong: two may be cut off from each other alone.
   static constexpr std::chrono::milliseconds kReachPatience{2'500};
 
-  /// How long what a node said of its readers holds when it falls silent: they may go on, as when it is cut off from
-  /// this node alone. One that is gone must not keep the space of what is deleted.
+  /// How long a silent node's last report of open readers stays valid. They may still be reading, for example if the
+  /// node is partitioned only from the leader. But a dead node must not block space reclamation.
   static constexpr std::chrono::minutes kReadersPatience{5};
 
-  /// How long the orphan sweep goes no further than what a node has open that falls silent: most are only restarted.
+  /// How long a silent node's open leases hold back the orphan sweep. Most silent nodes are only restarting.
   static constexpr std::chrono::minutes kLeasePatience{5};
 
   /// Volumes are enlarged one after another. Their sizes are recorded together, so that no shard moves in between.
@@ -41,10 +41,10 @@ class Liveness {
 
   /// This node leads from now on.
   Liveness(const std::vector<NodeId>& nodes, Time now) { know(nodes, now); }
-  /// Who is of the cluster now. Others are forgotten; who is new was not silent before.
+  /// Sets the current members and forgets all others. A new member's timeout starts at `now`.
   void know(const std::vector<NodeId>& nodes, Time now);
   void heard(Hello hello, Time now);
-  /// It does not answer, and the shards' connections know it to be gone: there is nothing to wait for.
+  /// Declares a node down without a timeout: it does not respond, and the shard connections confirm that it is gone.
   void gone(NodeId node);
 
   struct Changes {
@@ -58,12 +58,12 @@ class Liveness {
              cut_off.empty();
     }
   };
-  /// A node that is silent, or does not serve yet, has its drives out after `kSilenceMax`; at once if it is gone, or
-  /// says that it leaves while all others stay. One that serves has those out that it says are not well, and those in
-  /// that are, once the others reach it. The drives of a node that is about to stop are closed, those of one node at a
-  /// time, until they are out or it stops no more. Two that don't reach each other for `kReachPatience`, while this one
-  /// hears both, keep their drives in. Where nodes stand is told once all have said it: shards would move
-  /// again with each that does.
+  /// The drives of a node that is silent or not serving yet are marked out after `kSilenceMax`. This is immediate if it
+  /// is gone, or announces its stop while all others stay. A serving node's drives are marked out if it reports them
+  /// unhealthy, and in if they are healthy and the other nodes reach it. The drives of a node that is about to stop are
+  /// closed, one node at a time, until they are out or the stop is cancelled. Two nodes that cannot reach each other
+  /// for `kReachPatience` keep their drives in if the leader reaches both. Zones are recorded only once all nodes have
+  /// reported one, or shards would move after each report.
   Changes changes(const metadata::MapRecord& map, Time now) const;
 
   /// The drives that are in, and full or slow by their nodes' last heartbeats.
@@ -72,21 +72,22 @@ class Liveness {
   /// being replaced, node and map may differ for a moment. Each is named once.
   std::vector<DriveIndex> new_strangers(const metadata::MapRecord& map, Time now);
 
-  /// Of a metadata group: extents under this lease and later ones may still be being written by some node; 0 while one
-  /// was never heard, or nodes are of different histories.
+  /// The group's oldest lease under which any node may still write extents. 0 while some node has never sent a
+  /// heartbeat, or the nodes' recovery generations differ.
   LeaseId first_open_lease(metadata::GroupId group = {}) const;
-  /// The same of those alone that were heard within `kLeasePatience`. 0 also unless they are most of the cluster, and,
-  /// while one is silent, where metadata was forced or restored: it may have the newer metadata, which still can be put
-  /// back, and all that was written since has no holder here.
+  /// The same, counting only nodes with a heartbeat within `kLeasePatience`. Also 0 unless they are a majority, and
+  /// while a node is silent after a forced recovery or restore. That node may have newer metadata that can still be
+  /// reinstated, and whose extents are unreferenced here.
   LeaseId first_open_lease_heard(metadata::GroupId group, Time now) const;
-  /// Of a metadata group: extents freed under this sequence and later ones may still be being read through some node; 0
-  /// while one was not heard, for `kReadersPatience`, or nodes heard within it are of different histories.
+  /// The group's lowest free sequence number whose extents may still have readers on any node. 0 for up to
+  /// `kReadersPatience` while a node has not reported, or if the nodes seen in that period differ in recovery
+  /// generation.
   std::uint64_t reads_since(metadata::GroupId group, Time now) const;
   /// Serves, and was heard within `kSilenceMax`.
   bool well(NodeId node, Time now) const;
   /// The same, and it does not stop.
   bool stays(NodeId node, Time now) const;
-  /// The same, and it rebuilds what its drives lack: it reaches all that are well, and its release does.
+  /// The same, and it repairs its own drives: it reaches all healthy nodes, and its release supports this.
   bool repairs(NodeId node, Time now) const;
 
  private:
@@ -94,7 +95,7 @@ class Liveness {
     Time well_at{};
     Time well_since{};
     Time heard_at{};                   ///< Or when this node began to lead. That it is gone changes nothing here.
-    std::optional<Hello> last;         ///< As it said while it served.
+    std::optional<Hello> last;         ///< Its last heartbeat while serving.
     std::map<NodeId, Time> unreached;  ///< By it, and since when.
     std::optional<std::uint64_t> history;
     Time history_at{};  ///< When it said so last, whether it served or not.
@@ -106,8 +107,8 @@ class Liveness {
   bool may_leave(NodeId node, Time now) const;
   bool may_close(NodeId node, Time now) const;
   bool may_return(NodeId node, Time now) const;
-  /// Of those heard after `since`. Whoever leads then lacks what the others have recorded, and may have been started by
-  /// mistake: it is to remove nothing from any drive.
+  /// Whether the nodes seen after `since` differ in recovery generation. The leader then misses changes that others
+  /// have recorded, and may have been started by mistake, so it must not delete anything from any drive.
   bool histories_differ(Time since) const;
   std::vector<std::set<DriveIndex>> cut_off(const metadata::MapRecord& map, Time now) const;
   std::vector<std::pair<NodeId, std::string>> new_zones(const metadata::MapRecord& map) const;

@@ -23,7 +23,7 @@ class Roster {
   struct Change {
     std::vector<NodeId> joined, retired;
   };
-  /// What is new by this map. The list's word on an address stands.
+  /// Applies the map and returns the changes. Addresses in the configured list take precedence.
   Change learn(const metadata::MapRecord& map);
 
   std::vector<NodeId> nodes() const;

@@ -12,13 +12,13 @@
 
 namespace firn::server {
 
-/// Since when drives are out, as the node that leads has seen it. Most come back to what they hold; those that stay out
-/// for too long are given up, and other drives get it.
+/// Tracks how long drives have been out, as seen by the leader. Most return with their data. A drive that exceeds the
+/// grace period is declared lost, and its shards are rebuilt on other drives.
 class Absences {
  public:
   using Time = std::chrono::steady_clock::time_point;
   struct Patience {
-    /// In which a machine starts anew, with its firmware's checks and a scan of its drives.
+    /// Long enough for a reboot, including firmware checks and a scan of the drives.
     std::chrono::milliseconds node{std::chrono::minutes(10)};
     /// For a drive that its node serves without: it has failed. Longer than one takes that opens after the others.
     std::chrono::milliseconds drive{std::chrono::seconds(30)};
@@ -28,10 +28,10 @@ class Absences {
 
   /// `serves`: whether the node answers clients, and stays.
   void look(const metadata::MapRecord& map, const std::function<bool(NodeId)>& serves, Time now);
-  /// Those that nobody drains, and that have been out for too long.
+  /// The drives that have exceeded the grace period and are not draining.
   std::set<DriveIndex> lost(const metadata::MapRecord& map, Time now) const;
-  /// Leaves out of `give_up` what is on drives that may yet return. Tells when the first of them will have been out for
-  /// too long: Time::max() where nothing was left out.
+  /// Removes from `give_up` the moves off drives that are still within the grace period. Returns when the first of
+  /// these periods ends, or Time::max() if nothing was removed.
   Time postpone(const metadata::MapRecord& map, std::vector<PlannedMove>& give_up, Time now) const;
   /// Time::min() for one that is in.
   Time given_up_at(DriveIndex drive) const;

@@ -11,7 +11,7 @@
 
 namespace firn::server {
 
-/// Who leads a metadata group, and who could.
+/// A metadata group's leader and voters.
 struct GroupLeadership {
   NodeId leader;  ///< 0: nobody.
   std::vector<NodeId> voters;
@@ -25,21 +25,21 @@ struct HandOver {
   friend bool operator==(const HandOver&, const HandOver&) = default;
 };
 
-/// The next step towards groups led by as many nodes as possible: in the end no node leads two more than another,
-/// unless those who vote leave no choice. Asked again after each step it comes to an end. Group 0, whose leader has the
-/// most to do and to begin anew, is handed over only where no other will do.
+/// The next leadership transfer that spreads the groups' leaders over the nodes. Repeated steps converge until the
+/// nodes' leader counts differ by at most one, as far as the voter sets allow. Group 0 is transferred only as a last
+/// resort, because its leader has the most work to restart.
 std::optional<HandOver> next_hand_over(const std::vector<GroupLeadership>& groups);
 
 /// As each of the cluster's nodes sees it.
 GroupLeadership leadership_of(const metadata::Node& group);
 
-/// As the leader sees it: nobody waits for long when `node` takes over.
+/// Whether `node` is caught up enough, in the leader's view, to take over without a long pause.
 bool follows_closely(const std::vector<metadata::Node::Member>& members, NodeId node);
 
-/// That no node is away, about to stop, or being drained.
+/// Whether no node is down, about to stop, or draining.
 bool all_nodes_stay(const metadata::MapRecord& map);
 
-/// When to take such a step. All nodes see the same, and so agree on it; whoever leads the group acts.
+/// Decides when to transfer leadership. All nodes see the same state and so agree. The group's leader acts.
 ///
 /// Threads: one at a time.
 class LeaderSpread {

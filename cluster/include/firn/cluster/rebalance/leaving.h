@@ -17,8 +17,8 @@ std::string gateway_entry(NodeId node);
 struct Leaving {
   std::vector<DriveIndex> drives;
   std::optional<NodeId> node;
-  bool accept_loss = false;  ///< For `retire`: though objects lack shards.
-  bool is_dead = false;      ///< For `retire`: the node does not answer.
+  bool accept_loss = false;  ///< For `retire`: proceed even if objects are degraded.
+  bool is_dead = false;      ///< For `retire`: the node does not respond.
   std::string host = {};     ///< For `retire`: the node's address, which is recorded with its retirement.
   std::uint16_t port = 0;
 };
@@ -28,8 +28,8 @@ struct Leaving {
 Task<> drain(MapKeeper& keeper, Leaving leaving, bool undo);
 /// Errc::invalid_request where a node would be left with drives but none that keeps its metadata.
 Result<> check_metadata_stays(const std::vector<Hello>& nodes, const std::vector<DriveIndex>& retiring);
-/// Drops what was drained from the cluster for good. Refused while anything lacks a shard: repair looks for it on the
-/// drives that shards have left, too.
+/// Permanently removes drained drives or nodes. Rejected while any extent is degraded, because repair also searches the
+/// drives that shards have moved off.
 Task<> retire(metadata::Client& metadata, MapKeeper& keeper, Leaving leaving);
 
 }  // namespace firn::server

@@ -18,16 +18,16 @@ namespace firn::server {
 /// The map for planning: as if those of the drives that are out were to leave.
 metadata::MapRecord as_if_leaving(metadata::MapRecord map, const std::set<DriveIndex>& lost);
 
-/// Sets that can't be rebuilt while drives are away: when these return they are needed.
+/// Sets that cannot be rebuilt until drives that are out return.
 std::set<SetId> unreadable_sets(const metadata::MapRecord& map);
 
-/// Whether the drives that stay can take what the lost ones held, and remain fit for use: as far as they say what they
-/// hold, and the map how large they are.
+/// Whether the remaining drives can absorb the lost drives' data and stay usable, judging by their reported usage and
+/// their sizes in the map.
 bool have_room_for(const metadata::MapRecord& map, const std::set<DriveIndex>& lost,
                    const std::map<DriveIndex, std::uint64_t>& live_bytes);
 
-/// Which of the places of lost drives may go to others now. It is found out beside the leader's other work: drives that
-/// hang are asked too, and lists may be long.
+/// Determines which shard slots of lost drives can be reassigned now. Runs concurrently with the leader's other work,
+/// because it may query hung drives and read long lists.
 ///
 /// One shard of a set at a time: the next only when repair has rebuilt that one. So if all return, as after a rack had
 /// no power, no set is short of more than one.
@@ -41,7 +41,7 @@ class Losses {
     MapKeeper& keeper;
     /// Whether the node answers clients, and stays.
     std::function<bool(NodeId)> serves;
-    /// Of any node; null when it is not reached.
+    /// Finds a drive on any node. Null if it is unreachable.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
   };
   explicit Losses(Parts parts) : parts_(std::move(parts)), gate_(parts_.runtime.io(0).get_executor()) {}
@@ -50,7 +50,7 @@ class Losses {
   bool look(const std::set<DriveIndex>& lost, Time now);
   /// The map as it is while nothing is known, or nothing can be done.
   metadata::MapRecord map_to_plan() const;
-  /// Of it: what has to wait.
+  /// The sets of that map whose moves must wait.
   std::set<SetId> held() const;
   /// A place of the set went to another drive.
   void given_up(SetId set) {
@@ -69,9 +69,9 @@ class Losses {
   Gate gate_;
   bool studying_ = false;
   bool news_ = false;
-  std::set<DriveIndex> studied_;  // As they were asked about.
+  std::set<DriveIndex> studied_;  // The lost drives of the last study.
   Time stale_at_{};
-  std::set<DriveIndex> leave_;  // Those of them to plan without.
+  std::set<DriveIndex> leave_;  // The subset to exclude from planning.
   std::set<SetId> waiting_;
   std::set<SetId> given_up_;  // Since the last study began, which may not have seen it.
 };

@@ -23,16 +23,14 @@
 
 namespace firn::server {
 
-/// Brings shards that move to this node's drives, and takes off its drives what has moved away.
+/// Copies incoming shards to this node's drives, and deletes shards that have moved off them.
 ///
-/// The map says what moves; each node pulls what moves to it, so that no node has all the work. A walk over the drive
-/// that a shard moves from, compared with the drive it moves to, tells what is left: a restart goes on where it was.
-/// Threads: io thread 0; `poke` and `progress` from anywhere.
-/// Durability: a move is recorded as done when the walk, begun after the old drive refuses appends of older epochs, has
-/// found every record on the new one, verified and synced, or listed as missing. What it leaves behind is removed
-/// a while later, each record only after its new copy has been read and verified. After a restore or a forced
-/// membership nothing is copied or removed until the reconciliation is done.
-/// Memory: `kCopiesAtOnce` records.
+/// The map lists the moves. Each node pulls its own incoming shards, which spreads the work. The remaining work is
+/// found by comparing the source drive with the target, so a move resumes after a restart. Threads: io thread 0; `poke`
+/// and `progress` from any. Durability: a move is recorded as done when a scan, started after the source was fenced
+/// against older epochs, finds every record verified and synced on the target, or listed as missing. The source's
+/// records are deleted later, each only after its new copy has been read and verified. After a restore or a forced
+/// membership change, nothing is copied or deleted until the reconciliation is done. Memory: `kCopiesAtOnce` records.
 class Mover {
  public:
   struct Parts {
@@ -43,11 +41,11 @@ class Mover {
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> own;
     /// volume::Drive::remove_left of one of this node's.
     std::function<Task<>(DriveIndex, std::vector<volume::RecordKey>, SetEpoch)> remove_left;
-    /// Of any node.
+    /// Finds a drive on any node.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
   };
   struct Options {
-    /// What this node pulls a second, so that clients keep most of the drives.
+    /// This node's copy rate limit, which leaves most drive bandwidth to clients.
     std::uint64_t bytes_per_second = 100ULL << 20;
     RequestLoad* yields_to = nullptr;
     /// How long readers and writers with an older map may still look at the drive a shard has left.
@@ -78,7 +76,7 @@ class Mover {
     Uuid from_uuid;
     std::shared_ptr<volume::DriveService> target;
   };
-  /// All that come from one drive: one walk over it serves them all.
+  /// All incoming moves from one drive. They share one scan of it.
   struct Source {
     DriveIndex drive;
     std::shared_ptr<volume::DriveService> service;
@@ -131,11 +129,11 @@ class Mover {
   /// Shards of which the walk has found a damaged record that can't be listed yet.
   std::set<std::pair<SetId, std::uint8_t>> damaged_uploads_;
   struct Leaving {
-    Gone gone;  ///< What had left the drive when it was looked at.
+    Gone gone;  ///< The shards that had moved off the drive at the last check.
     Clock::time_point due{};
     bool removed = false;
   };
-  std::map<DriveIndex, Leaving> leaving_;  // Of drives that are in.
+  std::map<DriveIndex, Leaving> leaving_;  // Only drives that are in.
   RateMeter copied_;
 };
 

@@ -22,25 +22,25 @@ namespace firn::server {
 /// The configuration entry that says that shards are on their way to the drive, which is swept when they are there.
 std::string receiving_entry(DriveIndex drive);
 
-/// What the node that leads does so that drives become as full as each other, and those that leave become empty: it
-/// begins moves, gives up those that can't end, and has drives swept that shards have come to. Moving them is each
-/// node's Mover's. What is on drives that stay away is given to others, where repair rebuilds it.
+/// The leader's part of a rebalance, which evens out drive usage and empties draining drives. It starts moves, abandons
+/// those that cannot finish, and schedules sweeps of drives that received shards. Each node's Mover copies the data.
+/// The slots of lost drives are reassigned, and repair rebuilds their shards.
 ///
-/// Threads: io thread 0.
-/// Durability: all of it is in the map and in configuration entries, so whoever leads next goes on.
+/// Threads: io thread 0. Durability: all state is in the map and in configuration entries, so a new leader can
+/// continue.
 class ShardMoves {
  public:
   struct Parts {
     Runtime& runtime;
     metadata::Client& metadata;
     MapKeeper& keeper;
-    /// What runs while this node leads; null when it does not.
+    /// The leader's background work. Null on other nodes.
     std::function<objects::Maintenance*()> maintenance;
     /// Whether the node answers clients, and stays.
     std::function<bool(NodeId)> serves;
-    /// Of any node; null when it is not reached.
+    /// Finds a drive on any node. Null if it is unreachable.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
-    /// How long drives are out when their shards are given up.
+    /// The grace periods before drives that are out are declared lost.
     Absences::Patience patience = {};
   };
   explicit ShardMoves(Parts parts)
@@ -53,20 +53,20 @@ class ShardMoves {
                  .serves = parts_.serves,
                  .find = parts_.find}) {}
 
-  /// This node leads from now on: what another did meanwhile is not known here.
+  /// Call on becoming leader. Resets the state that another leader may have made stale.
   void begin() {
     receiving_known_ = false;
     absences_ = Absences(parts_.patience);
   }
-  /// One look at the map, and what it asks for; without `may_begin`, nothing moves that does not yet. While this node
-  /// leads. No shard moves to a `closed` drive.
+  /// Runs one pass over the map, on the leader only. Starts new moves only with `may_begin`. No shard moves to a
+  /// `closed` drive.
   boost::asio::awaitable<void> look(bool may_begin, std::set<DriveIndex> closed = {});
   boost::asio::awaitable<void> stop();
 
  private:
   Task<> recall_receivers();
   Task<> move_shards(bool may_begin);
-  /// And tells of each when it is new.
+  /// Also logs each newly lost drive.
   const std::set<DriveIndex>& lost_drives(Absences::Time now);
   Task<> note_receivers(std::set<DriveIndex> drives);
   /// This node stops, or leads no longer.
@@ -80,7 +80,7 @@ class ShardMoves {
   Gate gate_;
   Absences absences_;
   Losses losses_;
-  std::uint64_t level_version_ = 0;  // Of the last map with nothing to begin,
+  std::uint64_t level_version_ = 0;  // The last map version that needed no new moves.
   Absences::Time level_until_;       // before this time.
   std::set<DriveIndex> lost_, closed_;
   std::set<DriveIndex> receiving_;  // With an entry: to be swept once nothing is on its way to them.

@@ -16,8 +16,8 @@ struct VoterExchange {
   friend bool operator==(const VoterExchange&, const VoterExchange&) = default;
 };
 
-/// What has the metadata go on without any one zone: nothing where it does, or where no other choice of voters would be
-/// spread better. Asked again and again it comes to an end. `leader` stays.
+/// The next voter swap that helps the metadata survive the loss of any one zone. Nothing if it already would, or if no
+/// other voters would be spread better. Repeated calls converge. `leader` remains a voter.
 std::optional<VoterExchange> next_voter_exchange(const std::vector<metadata::Node::Member>& members, NodeId leader,
                                                  const std::function<std::string(NodeId)>& zone_of);
 

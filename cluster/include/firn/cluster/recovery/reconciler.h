@@ -87,7 +87,7 @@ class Reconciler {
   Gate gate_;
   std::optional<Reconciliation> state_;  // As recorded; unset until it has been read.
   Online online_;
-  std::optional<Census> census_;  // Of `online_`; set once its shards are adopted.
+  std::optional<Census> census_;  // Covers `online_`. Set once its shards are adopted.
   Clock::time_point census_at_;
   std::size_t incomplete_packs_ = 0;  // Found together with `census_`.
   bool checked_ = false;              // Everything that is missing from `census_` is queued for repair.

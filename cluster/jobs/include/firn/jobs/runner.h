@@ -25,7 +25,8 @@ class Runner {
   Runner(Context context, MetricRegistry& registry);
   ~Runner();
 
-  /// After `start`, the job starts at once if it is this node's. What its step uses must live until `stop` returns.
+  /// After `start`, the job starts at once if it is this node's. Everything its step uses must live until `stop`
+  /// returns.
   void add(const Job& job);
   /// Starts the jobs of Scope::node. The others wait for the two calls below.
   void start();

@@ -12,30 +12,30 @@
 
 namespace firn::server {
 
-/// What a comparison of metadata with drives found.
+/// The result of comparing the metadata with the drives.
 struct FsckReport {
-  std::uint64_t extents = 0;  ///< That somebody holds.
+  std::uint64_t extents = 0;  ///< Referenced extents.
   std::uint64_t records = 0;  ///< Seen on drives.
   /// Extents with a record that should be on a drive and is not; recorded for repair.
   std::uint64_t missing_extents = 0;
   std::uint64_t missing_records = 0;
-  std::uint64_t unreadable = 0;  ///< Of the extents held: fewer than k shards of some stripe are on drives.
-  /// Extents on drives that nobody holds any more and nobody may still hold, once for each drive; the orphan sweep
-  /// removes them. Records of them, and their bytes.
+  std::uint64_t unreadable = 0;  ///< Referenced extents with fewer than k shards of some stripe on drives.
+  /// Extents on drives that have no reference and can never get one, counted once per drive, with their records and
+  /// bytes. The orphan sweep removes them.
   std::uint64_t orphaned_extents = 0;
   std::uint64_t orphaned_records = 0;
   std::uint64_t orphaned_bytes = 0;
-  /// Drives that could not be walked to their end, and those that are out: nothing is said of their records.
+  /// Drives that are out or could not be scanned completely. The report does not cover their records.
   std::vector<DriveIndex> unchecked_drives;
-  std::vector<ExtentId> unreadable_extents;  ///< Those of `unreadable`, up to kUnreadableExtentsMax.
+  std::vector<ExtentId> unreadable_extents;  ///< The ids behind `unreadable`, up to kUnreadableExtentsMax.
   std::vector<std::string> details;          ///< The first of them.
 };
 
-/// Compares what metadata refers to with what the drives' indexes list, both ways, extent by extent in the order of
-/// their ids, which both have. Reads no shard: whether its bytes are good, scrub and verify tell.
+/// Compares the metadata's extent references with the drives' indexes in both directions, merging by extent id. Reads
+/// no shard data: scrub and verify check that.
 ///
-/// Clients may go on writing and deleting. Whatever looks wrong is asked about again before it is said: an extent under
-/// an open lease, in the freed queue, or freed since it was listed is none of these.
+/// Clients may keep writing and deleting. Each mismatch is rechecked before it is reported, to exclude extents that
+/// have an open lease, are in the free queue, or were freed after being listed.
 ///
 /// Threads: one coroutine, on an io thread. Memory: a page of extents for each stripe set and a page of records for
 /// each drive, whatever there is.

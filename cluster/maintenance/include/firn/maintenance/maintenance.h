@@ -18,7 +18,7 @@ class Runner;
 
 namespace firn::objects {
 
-/// What every background worker works with. All outlive the workers.
+/// The dependencies of the background workers. All outlive the workers.
 struct MaintenanceContext {
   Runtime& runtime;
   metadata::Client& metadata;
@@ -26,17 +26,17 @@ struct MaintenanceContext {
   Clock& clock;
   /// The service of a drive, null when it is absent.
   std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> drive;
-  /// Of a metadata group: extents under this lease and later ones are still being written.
+  /// The group's oldest lease under which extents are still being written.
   std::function<LeaseId(metadata::GroupId)> first_open_lease;
-  /// Called before each look for orphans, at least once a minute. May be empty: somebody else renews the leases.
+  /// Called before each orphan pass, at least once a minute. Empty if the leases are renewed elsewhere.
   std::function<Task<>()> renew_leases = {};
-  /// Of a metadata group: extents freed under this sequence and later ones may still be being read. May be empty: then
-  /// the grace period is all that readers have.
+  /// The group's lowest free sequence number whose extents may still have readers. If empty, only the grace period
+  /// protects readers.
   std::function<std::uint64_t(metadata::GroupId)> reads_since = {};
   /// As `first_open_lease`, but without nodes that have been silent for long; 0: no further than that. May be empty:
   /// there are no other nodes.
   std::function<LeaseId(metadata::GroupId)> first_open_lease_heard = {};
-  /// Whether this node rebuilds what the drive lacks. May be empty: there are no other nodes.
+  /// Whether this node repairs the drive's missing shards. May be empty if there are no other nodes.
   std::function<bool(DriveIndex)> repairs = {};
 };
 
@@ -45,15 +45,15 @@ struct MaintenanceContext {
 /// run: else its own `sweep_again` is to be used.
 Task<> sweep_again_from(metadata::Client& metadata, DriveIndex drive, LeaseId from);
 
-/// Brings extents back to full redundancy: those recorded short of a shard, and those that are found damaged. In a
-/// cluster every node does, and rebuilds what its own drives lack.
+/// Restores full redundancy to extents that are recorded as degraded or found damaged. In a cluster, each node rebuilds
+/// the shards of its own drives.
 ///
 /// Threads: any.
 /// Durability: every step may be repeated after a crash; nothing is forgotten before its effect is durable.
 class Repair {
  public:
   struct Options {
-    /// What this node may read of extents a second to rebuild them, so that clients keep most of the drives.
+    /// This node's read rate limit for repair, which leaves most drive bandwidth to clients.
     std::uint64_t bytes_per_second = 200ULL << 20;
     /// How many stripes are in memory at once, each of 12 MiB at most while it is rebuilt.
     std::size_t stripes_at_once = 4;
@@ -62,7 +62,7 @@ class Repair {
   struct Progress {
     bool repairing = false;  ///< An extent is being rebuilt now.
     std::uint64_t extents_repaired = 0;
-    std::uint64_t bytes_repaired = 0;  ///< Of the plain bytes of these extents.
+    std::uint64_t bytes_repaired = 0;  ///< The size of these extents, without parity.
     std::uint64_t bytes_per_second = 0;
     std::uint64_t repairs_failed = 0;
     std::uint64_t reports_dropped = 0;
@@ -81,8 +81,8 @@ class Repair {
   virtual Progress progress() const = 0;
 };
 
-/// Garbage collection: space of dead extents is given back, and orphans of crashes and of uploads that broke off are
-/// found. In a cluster one node does.
+/// Garbage collection: reclaims the space of freed extents, and finds orphans left by crashes and interrupted uploads.
+/// Runs on one node of a cluster.
 ///
 /// Threads: io thread 0. With nothing to do it wakes about once a minute.
 /// Durability: as Repair.
@@ -92,8 +92,8 @@ class Maintenance {
     /// How long a freed extent stays at least: longer than it takes from reading a record until `reads_since` knows of
     /// the reader. A slower GET starts over or is cut.
     std::chrono::milliseconds reclaim_grace{30'000};
-    /// How long a drive that is out keeps its sets' freed extents waiting: a node that is restarted is then told of
-    /// them as all others are. What is away for longer is walked whole when it returns, which takes hours.
+    /// How long the deletions in a set wait for a drive that is out, so that a restarted node does not miss them. A
+    /// drive that is out for longer needs a full sweep when it returns, which takes hours.
     std::chrono::milliseconds absence_patience{std::chrono::minutes(5)};
   };
 

@@ -18,11 +18,11 @@ Task<> record_owed_shard(metadata::Client& metadata, SetId set, std::uint8_t sha
 /// The same of one record, found damaged: repair makes it anew from the other shards.
 Task<> record_owed_record(metadata::Client& metadata, SetId set, const volume::RecordKey& record);
 
-/// Compares the drives that are there at a start with the map. Answers those that took another's place, now or in a
-/// start that did not get to the end of it, and notes that they owe what they should hold, and may hold what was freed.
+/// Compares the drives present at startup with the map. Returns the replacement drives, including those from an
+/// interrupted start. Records that their shards are pending repair, and that they may hold freed extents.
 Task<std::vector<DriveIndex>> note_replacements(metadata::Client& metadata, const metadata::MapRecord& map,
                                                 const std::map<DriveIndex, Uuid>& found);
-/// The same of one that takes the place while the node runs.
+/// The same for a drive that is replaced while the node runs.
 Task<> note_replacement(metadata::Client& metadata, DriveIndex drive, Uuid uuid);
 
 /// Whether the drive, which the map has, is a replacement whose list was not recorded to its end.
@@ -33,7 +33,8 @@ Task<bool> owes_its_list(metadata::Client& metadata, const metadata::DriveRecord
 /// before it is done. Errc::cancelled once `ends` says so.
 Task<> settle_replacement(metadata::Client& metadata, DriveIndex drive, std::function<bool()> ends = {});
 
-/// The configuration entry that says which replacement still owes that list; its value is the drive's uuid.
+/// The configuration entry that marks a replacement whose shards are not yet queued for repair. Its value is the
+/// drive's UUID.
 std::string replacement_entry(DriveIndex drive);
 
 }  // namespace firn::server

@@ -33,11 +33,10 @@ class PeerTransport;
 
 namespace firn::server {
 
-/// The other nodes as this one reaches them, and this one as they see it: the links of metadata and shards, forming,
-/// and what is answered to a Hello.
+/// This node's interface to its peers: metadata and shard connections, cluster formation, and heartbeat responses.
 ///
 /// Threads: `listen`, `share` and `node_options` from the main thread; coroutines on io thread 0; the rest from any.
-/// Durability: keeps nothing itself. Drives say which cluster they are of, the map says whose they are.
+/// Durability: no state of its own. Each drive records its cluster, and the map records each drive's node.
 class Cluster {
  public:
   struct Options {
@@ -47,7 +46,7 @@ class Cluster {
     std::optional<erasure::Shape> erasure;
     std::optional<erasure::Shape> initial_erasure;  ///< As config::Config::initial_erasure.
     std::string zone = {};
-    std::uint16_t root_digest = 0;  ///< Of the root credential it was given.
+    std::uint16_t root_digest = 0;  ///< The digest of the configured root credential.
     std::size_t shard_connections_max = volume::ShardServer::Options{}.connections_max;
     std::uint64_t shard_request_bytes_max = volume::ShardServer::Options{}.drive_bytes_max;
     std::uint64_t shard_response_bytes_max = volume::ShardServer::Options{}.answer_bytes_max;
@@ -87,20 +86,20 @@ class Cluster {
   using Complete = std::function<void(Hello&)>;
   void on_hello(Complete complete);
   void map_is(metadata::MapRecord map);
-  /// Nodes that have asked to be let in, as they said themselves, and are in no map yet.
+  /// The heartbeats of nodes that have asked to join and are not in the map yet.
   std::vector<Hello> newcomers() const;
   std::optional<metadata::MapRecord> map() const;
 
-  /// What this node's start waits for, in words; empty while it is at work by itself.
+  /// Describes the condition that blocks startup. Empty while startup is making progress.
   std::string waits_for() const;
-  /// From then on the start waits for an operator, who is told this.
+  /// Startup then waits for an operator, and reports `why`.
   void metadata_failed(std::string why);
 
   /// Every other node's answer.
   boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all(bool with_reports = false);
-  /// Replaces what this node sends to those that ask for reports.
+  /// Replaces the report that this node sends to peers on request.
   void set_report(NodeReport report);
-  /// What this node answers to `asker`.
+  /// This node's heartbeat response to `asker`.
   Hello hello(NodeId asker) const;
   /// Waits until there is a map. In a new cluster, the leader records the first one when all nodes are there.
   Task<> await_map(metadata::Node& node, std::function<bool()> closing);
@@ -110,7 +109,7 @@ class Cluster {
   void serve(const std::shared_ptr<volume::Drive>& drive);
   void withdraw(DriveIndex drive);
   std::vector<volume::PeerStatus> peers() const;
-  /// Those that fell silent, or whose machine says that they have ended.
+  /// Peers that timed out, or whose host reports that the process is gone.
   std::vector<NodeId> gone_peers() const;
 
   /// Ends the links of shards, before the drives are closed.
@@ -125,11 +124,11 @@ class Cluster {
   }
   /// Compares the peer's release, keys and clock with this node's.
   Result<> compare(const Hello& peer);
-  /// Of a node's metadata or shards: S3's and `offset`.
+  /// A node's metadata or shard port: its S3 port plus `offset`.
   std::uint16_t port_of(const config::Config::Node& node, std::uint16_t offset) const;
   void reach(NodeId node);
   void follow(const metadata::MapRecord& map);
-  /// For as long as the cluster has not begun: all of the list.
+  /// The length of the node list, which defines the members until the cluster is created.
   std::uint32_t listed() const { return static_cast<std::uint32_t>(options_.cluster.nodes.size()); }
   std::vector<NodeId> others() const;
   Task<std::string> answer(NodeId from, std::string request);
@@ -154,7 +153,7 @@ class Cluster {
   std::unique_ptr<metadata::PeerTransport> transport_;
   std::unique_ptr<volume::ShardServer> shard_server_;
   std::unique_ptr<volume::RemoteDrives> remote_drives_;
-  std::atomic<volume::RemoteDrives*> reaching_{nullptr};  // Those, once they are there.
+  std::atomic<volume::RemoteDrives*> reaching_{nullptr};  // `remote_drives_`, once it exists.
   std::atomic<bool> surveyed_{false};                     ///< Known whether there is metadata on this node's drives.
   bool begins_ = false;                                   ///< This start is the cluster's first, on this node.
   Uuid cluster_;                                          ///< As planned.
@@ -162,8 +161,8 @@ class Cluster {
   std::uint16_t drives_total_ = 0;
   mutable std::mutex mutex_;
   Hello facts_;                              // Guarded by mutex_, as are all that follow.
-  std::map<NodeId, Hello> asked_;            ///< What nodes that are in no map said when they asked.
-  std::vector<std::uint16_t> drive_counts_;  ///< Of all nodes, while there is no map.
+  std::map<NodeId, Hello> asked_;            ///< Heartbeats from nodes that are not in the map.
+  std::vector<std::uint16_t> drive_counts_;  ///< One per node, until there is a map.
   std::optional<metadata::MapRecord> map_;
   Complete complete_;
   std::set<NodeId> with_same_key_;

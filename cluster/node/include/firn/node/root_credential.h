@@ -16,33 +16,33 @@
 
 namespace firn::server {
 
-/// Of a machine by itself: the given pair, else the stored one, else a new one. What is returned is stored; another
-/// that was stored is dead. A new one is handed to `announce` before it is stored, and not stored if that fails: nobody
-/// could ever learn it. With `seal`, from feature level 2 on, it is stored sealed.
+/// Resolves a standalone server's root credential: the configured one, else the stored one, else a new one. The result
+/// replaces the stored credential. A new one is first passed to `announce`, and is not stored if that fails, because
+/// the operator could never learn it. With `seal`, from feature level 2 on, it is stored sealed.
 Task<config::Config::Credential> settle_root(metadata::Client& metadata,
                                              std::optional<config::Config::Credential> given,
                                              std::function<Result<>(const config::Config::Credential&)> announce,
                                              bool seal = false);
 
-/// Of a cluster's node: the given pair, which is stored nowhere, since what is stored goes to all nodes in clear.
-/// Removes what an earlier version has stored; a node that still runs one does without, and stores its own at its next
-/// start.
+/// Resolves a cluster node's root credential: always the configured one. It is not stored, because metadata is
+/// replicated in clear text. Removes a credential that an older release stored. A node on such a release keeps running
+/// without it, and stores its own at its next start.
 Task<config::Config::Credential> settle_node_root(metadata::Client& metadata, config::Config::Credential given);
 
-/// By which a cluster's nodes find out whether they were given the same pair; never 0. It tells nothing without the
-/// cluster key, and is so short that it doesn't give the password away to who has that.
+/// Lets nodes check that they have the same root credential. Never 0. It reveals nothing without the cluster key, and
+/// is too short to reveal the password with it.
 std::uint16_t root_digest(const config::Config::Credential& pair, std::string_view cluster_key);
 /// Tells cluster keys apart; never 0.
 std::uint32_t cluster_key_id(std::string_view cluster_key);
 
-/// Which nodes were given another pair than this one. Each takes its own alone, so that some refuse what others take.
+/// Tracks nodes whose root credential differs from this node's. Each node accepts only its own, so a request would
+/// succeed on some nodes and fail on others.
 ///
 /// Threads: any. Memory: a number for each such node.
 class RootComparison {
  public:
   explicit RootComparison(std::uint16_t own) : own_(own) {}
-  /// `digest` as the node says it; 0: it does not, as earlier versions. Warns when the node has begun to differ, and
-  /// returns whether it has.
+  /// Records the digest that a node reported; 0 from older releases. Warns and returns true when it first differs.
   bool heard(NodeId node, std::uint16_t digest);
 
  private:

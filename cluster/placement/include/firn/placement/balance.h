@@ -25,19 +25,19 @@ struct PlannedMove {
   friend bool operator==(const PlannedMove&, const PlannedMove&) = default;
 };
 
-/// Which shards move where so that all drives come to be as full as their weight says, at most `most` of them.
+/// Plans at most `most` shard moves that fill the drives in proportion to their weights.
 ///
-/// First those on drives that are to leave; then those of sets with more shards in a zone, on a domain or on a drive
-/// than Spread has there; then from drives with too many to drives with too few, along a chain of drives where no set
-/// can do it at once. No move takes a set beyond its Spread, so never above m shards in a zone, or on a domain, where
-/// there are enough of them. Applied one after another they end: each of the last kind makes the sum of squares of what
-/// drives have too many smaller. At the end no two drives differ by more than one shard from what they should have.
-/// Deterministic for a seed. All sets are of one shape; drives that are out are not among `drives`.
+/// Moves shards off draining drives first; then shards of sets that exceed their Spread in a zone, domain or drive;
+/// then from overfull to underfull drives, along a chain of drives if no set allows a direct move. No move takes a set
+/// beyond its Spread, so no zone or domain gets more than m shards if there are enough of them. The moves converge:
+/// each of the last kind reduces the sum of the squared excesses. In the end, the drives' deviations from their targets
+/// differ by at most one shard. Deterministic for a seed. All sets have one shape, and `drives` excludes drives that
+/// are out.
 std::vector<PlannedMove> plan_moves(const std::vector<PlacementDrive>& drives, erasure::Shape shape,
                                     const std::vector<BalanceSet>& sets, std::uint64_t seed, std::size_t most);
 
-/// The places of `count` new sets, as `plan_moves` would leave them: nothing moves that was dealt out so. Of some
-/// hundred drives; with more of different sizes, a few shards have yet to move.
+/// Assigns the slots of `count` new sets so that `plan_moves` has nothing to move. This holds up to a few hundred
+/// drives. With more, of different sizes, a few moves remain.
 std::vector<std::vector<DriveIndex>> deal_sets(const std::vector<PlacementDrive>& drives, erasure::Shape shape,
                                                std::size_t count, std::uint64_t seed);
 

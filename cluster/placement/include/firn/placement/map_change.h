@@ -22,13 +22,13 @@ volume::ClusterMap to_cluster_map(const metadata::MapRecord& record);
 /// over the drives that a cluster will have.
 metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape);
 
-/// For placement: by size, once all of those that stay have told theirs, and all alike until then. Where nodes have
-/// told their zones, those that have not are left out.
+/// Weights the drives by size once all that are not draining have reported one, and equally until then. If zones are in
+/// use, nodes without a zone are excluded.
 std::vector<PlacementDrive> placement_drives(const std::vector<metadata::DriveRecord>& drives);
 
-/// How many sets a cluster of so many drives should have. Those that are formed in need come on top: at most as many.
+/// The target number of sets for this many drives. There may be up to as many temporary sets in addition.
 std::size_t sets_for(std::size_t drives);
-/// Sets with a place on the drive, or one that still moves from it.
+/// Counts the sets with a slot that is on the drive or still moving off it.
 std::size_t places_on(const metadata::MapRecord& map, DriveIndex drive);
 
 /// The map of a cluster that begins: many sets, spread over nodes and then drives. `drives` say whose they are.
@@ -44,11 +44,11 @@ std::optional<erasure::Shape> shape_for_outage(const metadata::MapRecord& map, c
 
 /// Changes of drives' states, together one new version of the map.
 ///
-/// Each set that has a changed drive gets a higher epoch. Then it is settled which sets take new extents: of those
-/// whose quorum can be met, the ones spread over the most domains and drives, with the fewest of them out. When there
-/// is none, sets are formed over the domains that are in, the k+m places dealt out evenly, as long as none gets more
-/// than m of them: one set over single drives (two of six gone: 2|2|1|1), many over nodes. Where too few nodes are left
-/// for that, the sets get the narrow coding. Those take extents only until the cluster's own coding fits again.
+/// Raises the epoch of each set with a changed drive. Then chooses the sets that accept new extents: among those that
+/// can meet their quorum, the ones spread over the most domains and drives, with the fewest out. If there is none,
+/// creates sets over the domains that are in, spreading the k+m slots evenly with at most m per domain: one set over
+/// single drives (2|2|1|1 with two of six out), or many over nodes. If too few nodes remain for that, the sets use the
+/// narrow coding, and accept extents only until the cluster's own coding fits again.
 ///
 /// Sets are never dropped, so in a cluster those that were formed in need serve in the next need too: drives that are
 /// in stand in for the others, and give the places back when these return.
@@ -58,13 +58,13 @@ class MapChange {
 
   void put_out(DriveIndex drive);
   void put_in(DriveIndex drive);
-  /// Sets with this drive take no new extents, as long as there are or can be others; what is being written goes on.
+  /// Sets with this drive get no new extents if other sets exist or can be created. Writes in progress continue.
   void set_closing(DriveIndex drive, bool closing);
-  /// As `noted_capacity` has it.
+  /// Records the size, filtered by `noted_capacity`.
   void set_capacity(DriveIndex drive, std::uint64_t bytes);
-  /// Of all its drives.
+  /// Sets the zone of all the node's drives.
   void set_zone(NodeId node, const std::string& zone);
-  /// Another drive in its place, empty: out until what it owes has been rebuilt.
+  /// Replaces the drive with an empty one, which stays out until its missing shards are rebuilt.
   void replace(DriveIndex drive, const Uuid& uuid);
 
   /// The shard's place moves to another drive: it takes appends from now on, and both are read. Until that is finished
@@ -72,22 +72,22 @@ class MapChange {
   void begin_move(SetId set, std::uint8_t shard, DriveIndex to);
   /// `to` holds all that the drive before it had.
   void finish_move(SetId set, std::uint8_t shard, DriveIndex to);
-  /// Another drive in place of one that is out and does not return; nothing if it has. From now on no commit counts on
-  /// what that one holds; the set stays short of it until what it owes is on the list, and `end_give_up`.
+  /// Reassigns a slot of a lost drive. Does nothing if the drive has returned. Commits no longer count shards on the
+  /// lost drive. The slot counts as missing until its shards are queued for repair and `end_give_up` is called.
   void begin_give_up(SetId set, std::uint8_t shard, DriveIndex to);
   void end_give_up(SetId set, std::uint8_t shard, DriveIndex to);
-  /// Nothing comes to the drive any more, and what it holds is to go.
+  /// Marks the drive as draining: it gets no new shards, and its shards move elsewhere.
   void set_leaving(DriveIndex drive, bool leaving);
   /// Sets of drives that are in without these, unless there are enough: for nodes that can't reach them.
   void provide_sets(const std::set<DriveIndex>& without);
   /// Sets over all drives that stay, so that a cluster that has grown has enough of them.
   void add_sets(std::size_t count);
-  /// A node that asks to be let in, with so many drives.
+  /// Adds a joining node with `drives` drives.
   void add_node(const metadata::NodeRecord& node, std::size_t drives);
   /// One drive more of a node: its index.
   DriveIndex add_drive(NodeId node);
   void set_node_leaving(NodeId node, bool leaving);
-  /// The node and its drives are gone for good. They must hold no place.
+  /// Permanently removes the node and its drives, which must have no shard slots.
   void retire_node(NodeId node);
   /// The same of one drive.
   void retire_drive(DriveIndex drive);
@@ -130,8 +130,8 @@ class MapChange {
   std::uint32_t feature_level_;
   std::set<DriveIndex> changed_;
   std::set<DriveIndex> returned_;  // They were out, or about to be.
-  std::set<SetId> serving_;        // In a need that lasts: their places stay as they are.
-  bool map_changed_ = false;       // What changes no set's epoch.
+  std::set<SetId> serving_;        // Still needed during an outage, so their slots stay unchanged.
+  bool map_changed_ = false;       // For changes that raise no set's epoch.
 };
 
 }  // namespace firn::server

@@ -16,7 +16,7 @@ inline constexpr erasure::Shape kDefaultShape{4, 2};
 /// A drive that may hold shards, and how much of all shards it should have.
 struct PlacementDrive {
   DriveIndex index;
-  std::string domain;     ///< What it fails with: its node.
+  std::string domain;     ///< The failure domain: its node.
   double weight = 1;      ///< In proportion to how much it should have.
   bool leaving = false;   ///< Is to have none.
   std::string zone = {};  ///< Where the node stands; all alike where that is not told.
@@ -65,10 +65,10 @@ struct Spread {
 
 /// The places of `count` sets: shard i of the n-th set is on `[n][i]`.
 ///
-/// Each set is spread over the zones and domains as evenly as their number allows (six shards over four nodes:
-/// 2|2|1|1), then over the drives of each; over all sets, every drive of a domain carries about what its weight says,
-/// those of one weight the same within one shard, and data shards, which alone are read while all is well, are dealt
-/// out as evenly as all of them. Deterministic for a seed. No drive of `drives` leaves.
+/// Spreads each set as evenly as possible over zones and domains (six shards over four nodes: 2|2|1|1), then over each
+/// domain's drives. Across all sets, a domain's drives are loaded roughly by weight, and equal drives differ by at most
+/// one shard. Data shards, the only ones that healthy reads touch, are spread as evenly. Deterministic for a seed.
+/// `drives` must not contain a draining drive.
 std::vector<std::vector<DriveIndex>> place_sets(const std::vector<PlacementDrive>& drives, erasure::Shape shape,
                                                 std::size_t count, std::uint64_t seed);
 

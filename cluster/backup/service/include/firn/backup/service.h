@@ -37,9 +37,9 @@ Result<Settings> check_settings(const config::Backup& given, const std::vector<s
 /// The state of the schedule, which is the same on every node.
 struct Status {
   std::optional<StoredBackup> last;  ///< The newest verified backup.
-  std::chrono::seconds age{0};       ///< Of `last`, or of the schedule while there is none.
+  std::chrono::seconds age{0};       ///< The age of `last`, or of the schedule before the first backup.
   std::optional<UnixMs> overdue_since_ms;
-  std::string failure;  ///< Of the latest attempt. Empty after a success.
+  std::string failure;  ///< The error of the latest attempt. Empty after a success.
   UnixMs failing_since_ms = 0;
 };
 

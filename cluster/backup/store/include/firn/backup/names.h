@@ -46,7 +46,7 @@ struct StoredBackup {
   std::uint64_t bytes = 0;
 };
 
-/// Those of `cluster`, or of all. Oldest first within each cluster.
+/// The backups of `cluster`, or of all clusters. Oldest first within each cluster.
 std::vector<StoredBackup> backups_in(const std::vector<StoredFile>& files, const std::optional<Uuid>& cluster);
 
 /// The backup that a restore uses by default, from a result of `backups_in` that is not empty. Errc::invalid_argument

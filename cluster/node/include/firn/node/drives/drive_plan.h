@@ -14,7 +14,7 @@
 
 namespace firn::server {
 
-/// Whose log the metadata on a drive has. Only some drives of a machine have a log.
+/// Whether a drive's metadata log is a standalone server's or a cluster's. Only some drives of a machine have a log.
 enum class MetadataKind : std::uint8_t { unknown, single, cluster };
 
 /// A directory as it was found.
@@ -37,7 +37,7 @@ bool is_empty(const FoundDirectory& directory);
 /// Came to its node later, and keeps no metadata: that is on the drives of the node's start.
 bool was_added(const FoundDirectory& directory);
 
-/// What to do with the directories that were named. Nothing has been changed yet.
+/// The planned action for each configured directory. Planning changes nothing on disk.
 struct DrivePlan {
   enum class Action : std::uint8_t {
     open,     ///< A drive of this cluster.
@@ -55,9 +55,9 @@ struct DrivePlan {
   bool first_start = false;
   /// The drives hold records of objects and no metadata: to start anew would give the extents' names out once more.
   bool metadata_is_lost = false;
-  Uuid cluster;  ///< Of a later start.
+  Uuid cluster;  ///< Not set at the first start.
   erasure::Shape shape;
-  std::uint16_t drives = 0;   ///< Of the cluster.
+  std::uint16_t drives = 0;   ///< The cluster's drive count.
   std::vector<Place> places;  ///< One for each drive of the cluster, in index order.
   /// Directories of a cluster's node that are no drives: which they stand for, the cluster map will tell.
   std::vector<Place> unplaced;
@@ -65,16 +65,16 @@ struct DrivePlan {
 
 /// Why a drive is missing that none of the directories is, or stands for.
 inline constexpr std::string_view kNotNamed = "in no directory of --drives";
-/// Where the drive of a place that can't be opened should be, and what is there instead, for people.
+/// Explains to the operator where a missing drive was expected, and what was found there.
 std::string why_missing(const DrivePlan::Place& place);
 
-/// What becomes of a directory as the drive of this index. At a first start one that is not there yet is made.
+/// Plans a directory's use as drive `index`. The first start creates a missing directory.
 DrivePlan::Place place_of(DriveIndex index, const FoundDirectory& directory, bool first_start);
 
 // These answer Errc::invalid_argument with a message for people.
 /// Refuses a directory that holds something else than a drive.
 Result<> check_contents(const FoundDirectory& directory);
-/// Refuses a drive of another cluster than that of `first`.
+/// Rejects a drive that belongs to a different cluster than `first`.
 Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirectory& first);
 /// Refuses to be `asked` for another coding than these drives were made with.
 Result<> check_coding(std::optional<erasure::Shape> asked, erasure::Shape made_with);

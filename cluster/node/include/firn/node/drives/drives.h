@@ -20,17 +20,17 @@ bool holds_metadata(const std::filesystem::path& drive);
 boost::asio::awaitable<std::vector<FoundDirectory>> look_at_drives(Runtime& runtime, volume::Disk& disk,
                                                                    const std::vector<std::filesystem::path>& paths);
 
-/// Tells the operator of a drive that is not there, and how it comes back.
+/// Logs a warning about a missing drive, and how to bring it back.
 void warn_of_missing(DriveIndex drive, std::string_view why);
 
-/// Formats what the plan says, and fills in the cluster's id at a first start. Formatted places become `open`.
-/// `formatted` lists them.
+/// Formats drives as planned, and sets the cluster id at the first start. Returns the formatted drives, whose action
+/// becomes `open`.
 Task<std::vector<DriveIndex>> format_drives(Runtime& runtime, volume::Disk& disk, DrivePlan& plan);
 
 using Drives = std::map<DriveIndex, std::shared_ptr<volume::Drive>>;
 
-/// Opens every place that is to be opened, all at once. One that can't be opened is left out and said in the log, but
-/// for two causes that end the start: another process has the drive, or a newer Firn wrote it.
+/// Opens the planned drives concurrently. A drive that fails to open is logged and skipped. Only two errors abort
+/// startup: another process has the drive, or a newer release wrote it.
 Task<Drives> open_drives(Runtime& runtime, volume::Disk& disk, DrivePlan& plan, volume::Drive::Options options);
 
 }  // namespace firn::server

@@ -41,7 +41,7 @@ class LocalDrives {
   /// Opens the planned drives. Errc::durability_unavailable if too few could be opened.
   Task<> open_all();
   boost::asio::awaitable<void> close_all();
-  /// Formats the directory if the place says so, and opens it. The result holds that one drive.
+  /// Formats the directory if the plan requires it, and opens it. The result holds that one drive.
   Task<Drives> open_one(DrivePlan::Place place);
   /// Enters the drives' capacities in the table, for heartbeats.
   boost::asio::awaitable<void> measure(Drives drives);
@@ -58,7 +58,7 @@ class LocalDrives {
   void remove_place(DriveIndex drive);
   /// Gives the drive this place's directory, and takes that directory from any other drive.
   void move_place(const DrivePlan::Place& place);
-  /// Assigns directories without an identity to those of `drives` that have no place. Returns the drives that got one.
+  /// Assigns directories without an identity to the `drives` that have no directory. Returns the drives that got one.
   std::vector<DriveIndex> assign_unplaced(const std::vector<DriveIndex>& drives);
 
  private:

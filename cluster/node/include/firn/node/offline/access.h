@@ -11,8 +11,8 @@
 
 namespace firn::server {
 
-/// Which node of its cluster this machine is, and what follows from it, as firnd finds it out when it starts. `config`
-/// stays as it was where that can't be told. May block for seconds, to look names up.
+/// Determines which node this machine is and updates `config`, as firnd does at startup. Leaves `config` unchanged on
+/// failure. May block for seconds on DNS lookups.
 Result<> settle_own_node(config::Config& config);
 
 /// "http://127.0.0.1:9000": an address a client on this machine can use.

@@ -27,7 +27,7 @@ struct BecameNode {
 /// was cut short has changed nothing, or is finished by the same call or by the node's start.
 Result<BecameNode> become_cluster(config::Config config);
 
-/// The way back, until the node has started. One that was cut short is begun again.
+/// Reverts the conversion, which is possible until the node has started. Can be rerun after an interruption.
 Result<> remain_single(const std::vector<std::filesystem::path>& drives);
 
 }  // namespace firn::server

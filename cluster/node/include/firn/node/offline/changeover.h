@@ -10,17 +10,17 @@ namespace firn::server {
 
 /// The exchange of a single machine's metadata for that of a cluster's node, on all of its drives.
 ///
-/// Each drive has a folder `changeover` meanwhile: `meta`, the new metadata, until it takes the place of DRIVE/meta;
-/// `ready`, once all drives have theirs; `single`, the old metadata, the way back. The machine is a single one until
-/// every drive is marked ready, and the cluster's from the first exchange on; in between, nobody may start. What was
-/// broken off at any step is gone on with by `finish` or taken back by `take_back`.
+/// During the conversion each drive has a directory `changeover` with: `meta`, the new metadata, until it replaces
+/// DRIVE/meta; `ready`, once all drives have theirs; and `single`, the old metadata, for rollback. The machine is
+/// standalone until every drive is marked ready, and a cluster node from the first swap on. No server may start in
+/// between. After an interruption at any step, `finish` resumes and `take_back` rolls back.
 ///
-/// Threads: one at a time; blocks. Durability: each step is synced before the next. Processes: whoever changes
-/// anything, or is about to open the metadata, holds the lock; the metadata has one of its own once it is open.
+/// Threads: one at a time; blocks. Durability: each step is synced before the next. Processes: hold the lock to change
+/// anything, or to open the metadata. Once open, the metadata has its own lock.
 class Changeover {
  public:
   enum class State {
-    none,      ///< Nothing that counts: what is being prepared may be thrown away.
+    none,      ///< Not committed: prepared files may be discarded.
     decided,   ///< Marked as ready: to be finished, or taken back.
     finished,  ///< The drives that are there have the new metadata, and the old one too.
     ended,     ///< A node has started with it: there is no way back.
@@ -41,7 +41,7 @@ class Changeover {
 
   /// Where a drive's new metadata is prepared: as if it were the drive.
   static std::filesystem::path folder(const std::filesystem::path& drive);
-  /// Throws away what was prepared, where nothing was exchanged.
+  /// Discards the prepared files if nothing was swapped yet.
   Result<> discard();
   /// To its end. Errc::invalid_argument when a drive was never prepared.
   Result<> finish();

@@ -15,11 +15,11 @@ struct Restored {
   Uuid cluster;
   erasure::Shape shape;
   std::size_t drives = 0;
-  std::size_t formatted = 0;  ///< Of these: were empty.
-  NodeId node;                ///< Of a cluster; else 0.
+  std::size_t formatted = 0;  ///< How many of the drives were empty.
+  NodeId node;                ///< 0 for a standalone server.
 };
 
-/// What is said of a cluster's node.
+/// The operator's options for restoring a cluster node.
 struct RestoredNode {
   NodeId node;                        ///< Which it is, where the drives don't say it.
   std::uint16_t metadata_groups = 1;  ///< Where they are more than the backup has, the others are new.
@@ -32,8 +32,8 @@ struct RestoredNode {
 /// Errc::invalid_argument with a message for people, and nothing changed, when a directory holds metadata, belongs to
 /// another cluster than the backup or holds something else, and when the backup is damaged.
 ///
-/// Threads: from the main thread, with no runtime of its own yet. Durability: done and synced when it returns; one that
-/// was cut short is begun again.
+/// Threads: the main thread, before it has a runtime. Durability: complete and synced on return. Can be rerun after an
+/// interruption.
 Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& drives, const std::filesystem::path& backup,
                                   RestoredNode said = {});
 

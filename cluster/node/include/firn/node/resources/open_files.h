@@ -7,12 +7,12 @@
 
 namespace firn::server {
 
-/// How the files that a process may have open are shared out, so that clients and strangers never take those that
-/// drives and metadata need.
+/// Divides the process's file descriptor limit, so that clients and unauthenticated peers cannot starve the drives and
+/// the metadata.
 struct OpenFiles {
   std::size_t segments = 0;     ///< Kept open on each drive.
   std::size_t peers = 0;        ///< Connections at the shard port.
-  std::size_t connections = 0;  ///< Of clients: `connections_max`, or what is left.
+  std::size_t connections = 0;  ///< For clients: the remainder, up to `connections_max`.
 };
 
 /// Connections that a node's shard port must accept: one from each io thread of every other node, and as many again for
