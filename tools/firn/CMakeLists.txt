@@ -89,6 +89,7 @@ firn_library(cli
     remote_credentials.h
     request.cpp
     request.h
+    target_requests.h
     terminal.cpp
     terminal.h
     text.cpp

@@ -63,6 +63,16 @@ Result<Credential> require_remote_keys(const std::string& file, const Environmen
   return client_error(Errc::invalid_argument, fmt::format("set {} and {} to {}", kAccessKey, kSecretKey, description));
 }
 
+Result<> add_authorities(const Arguments& arguments, boost::json::object& body, const char* option,
+                         std::string_view member) {
+  const std::string& file = arguments.text(option);
+  if (file.empty()) return {};
+  const auto trusted = read_tls_authorities({file, option});
+  if (!trusted) return usage(trusted.error().detail);
+  body[member] = *trusted;
+  return {};
+}
+
 Result<boost::json::object> remote_store_body(const Arguments& arguments, const Environment& environment,
                                               std::string_view description) {
   boost::json::object body{{"url", arguments.text("--url")},
@@ -77,11 +87,7 @@ Result<boost::json::object> remote_store_body(const Arguments& arguments, const 
     body["secret_key"] = given.secret_key;
     body["session_token"] = given.session_token;
   }
-  if (const std::string& file = arguments.text("--remote-ca-file"); !file.empty()) {
-    const auto trusted = read_tls_authorities({file, "--remote-ca-file"});
-    if (!trusted) return client_error(Errc::invalid_argument, trusted.error().detail);
-    body["ca_pem"] = *trusted;
-  }
+  TRY(add_authorities(arguments, body));
   return body;
 }
 

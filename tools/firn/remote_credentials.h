@@ -23,6 +23,10 @@ std::string prompt_for(std::string_view label);
 Result<Credential> require_remote_keys(const std::string& file, const Environment& environment,
                                        std::string_view description);
 
+/// If the option names a CA file, stores its certificates as that member of `body`.
+Result<> add_authorities(const Arguments& arguments, boost::json::object& body, const char* option = "--remote-ca-file",
+                         std::string_view member = "ca_pem");
+
 inline constexpr Option kRoleOption{"--role-arn", Option::Kind::text, "ARN",
                                     "In place of keys, assume this role with the server's web identity token."};
 inline constexpr Option kProxyOption{"--proxy", Option::Kind::text, "URL", "Connect through this HTTP proxy."};

@@ -1,13 +1,12 @@
-#include <boost/json/serialize.hpp>
 #include <string>
 #include <utility>
 
 #include "command.h"
 #include "firn/base/try.h"
-#include "firn/tls/tls_files.h"
 #include "json_fields.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "target_requests.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -35,14 +34,9 @@ constexpr Option kCatalogAddOptions[]{
 };
 constexpr Option kCatalogRemoveOptions[]{kCatalogName};
 
-Result<std::string> catalog_path(const Arguments& arguments) {
-  const std::string& name = arguments.text("NAME");
-  if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-") != std::string::npos) {
-    return client_error(Errc::invalid_argument,
-                        "a catalog's name has only lower-case letters, digits, dots, hyphens and underscores");
-  }
-  return "catalogs/" + name;
-}
+constexpr TargetRoutes kCatalogRoutes{
+    "catalogs", "abcdefghijklmnopqrstuvwxyz0123456789._-",
+    "a catalog's name has only lower-case letters, digits, dots, hyphens and underscores"};
 
 Result<boost::json::object> catalog_authentication(const Arguments& arguments, const Environment& environment) {
   std::string auth = arguments.text("--auth");
@@ -65,9 +59,7 @@ Result<boost::json::object> catalog_authentication(const Arguments& arguments, c
   return fields;
 }
 
-Result<boost::json::object> request_catalog_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, catalog_path(arguments));
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+Result<boost::json::object> catalog_settings(const Arguments& arguments, const Environment& environment) {
   TRY_LET(boost::json::object body, catalog_authentication(arguments, environment));
   body["url"] = arguments.text("--url");
   body["warehouse"] = arguments.text("--warehouse");
@@ -80,23 +72,14 @@ Result<boost::json::object> request_catalog_add(const Arguments& arguments, cons
   body["basic_client_auth"] = arguments.flag("--basic-client-auth");
   body["proxy"] = arguments.text(kProxyOption.name);
   body["timeout_seconds"] = arguments.number("--timeout");
-  body["replace"] = arguments.flag("--replace");
-  if (const std::string& file = arguments.text("--remote-ca-file"); !file.empty()) {
-    const auto trusted = read_tls_authorities({file, "--remote-ca-file"});
-    if (!trusted) return client_error(Errc::invalid_argument, trusted.error().detail);
-    body["ca_pem"] = *trusted;
-  }
-  return server.call("PUT", path, {}, boost::json::serialize(body));
+  TRY(add_authorities(arguments, body));
+  return body;
 }
 
 Report render_catalog_add(const boost::json::object& result, const Arguments&) {
   const std::string name = text_at(result, "name");
   return {"Added catalog " + name + ". Firn maintains those of its tables whose files are in this store.\n" +
           "To see them, run: firn table list " + name + "\n"};
-}
-
-Result<boost::json::object> request_catalog_list(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "GET", "catalogs");
 }
 
 Report render_catalog_list(const boost::json::object& result, const Arguments&) {
@@ -114,11 +97,6 @@ Report render_catalog_list(const boost::json::object& result, const Arguments&) 
   return {table.text() + warnings};
 }
 
-Result<boost::json::object> request_catalog_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, catalog_path(arguments));
-  return call(arguments, environment, "DELETE", path);
-}
-
 Report render_catalog_remove(const boost::json::object& result, const Arguments&) {
   return {"Removed catalog " + text_at(result, "name") + ". Its tables are unchanged.\n"};
 }
@@ -129,7 +107,7 @@ extern const Command kCatalogAdd{
     .name = "catalog add",
     .summary = "Maintain the tables of another Iceberg REST catalog.",
     .options = kCatalogAddOptions,
-    .request = request_catalog_add,
+    .request = request_target_add<kCatalogRoutes, catalog_settings>,
     .render = render_catalog_add,
     .details =
         "For OAuth2, set FIRN_REMOTE_ACCESS_KEY to the client id and FIRN_REMOTE_SECRET_KEY to the client secret. For "
@@ -138,13 +116,13 @@ extern const Command kCatalogAdd{
 
 extern const Command kCatalogList{.name = "catalog list",
                                   .summary = "List the other catalogs.",
-                                  .request = request_catalog_list,
+                                  .request = request_target_list<kCatalogRoutes>,
                                   .render = render_catalog_list};
 
 extern const Command kCatalogRemove{.name = "catalog remove",
                                     .summary = "Stop maintaining a catalog's tables, and delete its credentials.",
                                     .options = kCatalogRemoveOptions,
-                                    .request = request_catalog_remove,
+                                    .request = request_target_remove<kCatalogRoutes>,
                                     .render = render_catalog_remove};
 
 }  // namespace firn::cli

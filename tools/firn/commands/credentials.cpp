@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "firn/base/try.h"
-#include "firn/tls/tls_files.h"
 #include "identity_commands.h"
 #include "json_fields.h"
+#include "remote_credentials.h"
 #include "request.h"
 
 // firn key and firn oidc.
@@ -148,11 +148,7 @@ Result<object> request_add_provider(const Arguments& arguments, const Environmen
   if (const std::string& file = arguments.text("--keys-file"); !file.empty()) {
     TRY_LET(body["keys"], read_request_text(file));
   }
-  if (const std::string& file = arguments.text("--remote-ca-file"); !file.empty()) {
-    const auto trusted = read_tls_authorities({file, "--remote-ca-file"});
-    if (!trusted) return usage(trusted.error().detail);
-    body["ca_pem"] = *trusted;
-  }
+  TRY(add_authorities(arguments, body));
   return call_in_account(arguments, environment, "PUT", std::string("oidc"), body);
 }
 

@@ -1,15 +1,14 @@
 #include <fmt/format.h>
 
-#include <boost/json/serialize.hpp>
 #include <string>
 #include <utility>
 
 #include "command.h"
 #include "firn/base/try.h"
-#include "firn/tls/tls_files.h"
 #include "json_fields.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "target_requests.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -34,14 +33,7 @@ constexpr Option kEventTargetAddOptions[]{
 };
 constexpr Option kEventTargetNameOptions[]{kEventTargetName};
 
-Result<std::string> event_target_path(const Arguments& arguments) {
-  constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-  const std::string& name = arguments.text("NAME");
-  if (name.empty() || name.find_first_not_of(kLetters) != std::string::npos) {
-    return usage("a target's name has only letters, digits, hyphens and underscores");
-  }
-  return "event-targets/" + name;
-}
+constexpr TargetRoutes kEventTargetRoutes{"event-targets"};
 
 Result<boost::json::object> target_authentication(const Arguments& arguments, const Environment& environment) {
   const bool webhook = !arguments.text("--url").empty();
@@ -63,34 +55,23 @@ Result<boost::json::object> target_authentication(const Arguments& arguments, co
   return fields;
 }
 
-Result<boost::json::object> request_event_target_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, event_target_path(arguments));
+Result<boost::json::object> event_target_settings(const Arguments& arguments, const Environment& environment) {
   if (arguments.text("--url").empty() == arguments.text("--brokers").empty()) {
     return usage("give either --url, or --brokers and --topic");
   }
-  TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(boost::json::object body, target_authentication(arguments, environment));
   body["url"] = arguments.text("--url");
   body["brokers"] = arguments.text("--brokers");
   body["topic"] = arguments.text("--topic");
   body["tls"] = arguments.flag("--tls");
   body["skip_check"] = arguments.flag("--skip-check");
-  body["replace"] = arguments.flag("--replace");
-  if (const std::string& file = arguments.text("--remote-ca-file"); !file.empty()) {
-    const auto trusted = read_tls_authorities({file, "--remote-ca-file"});
-    if (!trusted) return usage(trusted.error().detail);
-    body["ca_pem"] = *trusted;
-  }
-  return server.call("PUT", path, {}, boost::json::serialize(body));
+  TRY(add_authorities(arguments, body));
+  return body;
 }
 
 Report render_event_target_add(const boost::json::object& result, const Arguments&) {
   return {fmt::format("Added event target {}. Use this ARN in a bucket's notification configuration:\n{}\n",
                       text_at(result, "name"), text_at(result, "arn"))};
-}
-
-Result<boost::json::object> request_event_target_list(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "GET", "event-targets");
 }
 
 std::string warnings_of(const boost::json::object& target) {
@@ -128,18 +109,8 @@ Report render_event_target_list(const boost::json::object& result, const Argumen
   return {table.text() + warnings};
 }
 
-Result<boost::json::object> request_event_target_check(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, event_target_path(arguments));
-  return call(arguments, environment, "POST", path + "/check");
-}
-
 Report render_event_target_check(const boost::json::object& result, const Arguments&) {
   return {"Event target " + text_at(result, "name") + " passed the check.\n"};
-}
-
-Result<boost::json::object> request_event_target_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, event_target_path(arguments));
-  return call(arguments, environment, "DELETE", path);
 }
 
 Report render_event_target_remove(const boost::json::object& result, const Arguments&) {
@@ -156,7 +127,7 @@ extern const Command kEventTargetAdd{
     .name = "event-target add",
     .summary = "Add a webhook or a Kafka topic that buckets can send events to.",
     .options = kEventTargetAddOptions,
-    .request = request_event_target_add,
+    .request = request_target_add<kEventTargetRoutes, event_target_settings>,
     .render = render_event_target_add,
     .details =
         "For a webhook's bearer token, set FIRN_REMOTE_SECRET_KEY. For SASL, set FIRN_REMOTE_ACCESS_KEY to the user "
@@ -164,21 +135,21 @@ extern const Command kEventTargetAdd{
 
 extern const Command kEventTargetList{.name = "event-target list",
                                       .summary = "List the event targets with their ARNs, lag and errors.",
-                                      .request = request_event_target_list,
+                                      .request = request_target_list<kEventTargetRoutes>,
                                       .render = render_event_target_list};
 
 extern const Command kEventTargetCheck{
     .name = "event-target check",
     .summary = "Test the connection to an event target.",
     .options = kEventTargetNameOptions,
-    .request = request_event_target_check,
+    .request = request_target_check<kEventTargetRoutes>,
     .render = render_event_target_check,
     .details = "A webhook receives an s3:TestEvent message. Kafka is asked for the leaders of the topic's partitions."};
 
 extern const Command kEventTargetRemove{.name = "event-target remove",
                                         .summary = "Remove an event target that no bucket uses.",
                                         .options = kEventTargetNameOptions,
-                                        .request = request_event_target_remove,
+                                        .request = request_target_remove<kEventTargetRoutes>,
                                         .render = render_event_target_remove,
                                         .details = "Its credentials and its undelivered events are deleted."};
 

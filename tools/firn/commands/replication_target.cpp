@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 #include <string>
 #include <utility>
 
@@ -10,6 +9,7 @@
 #include "json_fields.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "target_requests.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -41,24 +41,14 @@ constexpr Option kReplicationTargetResyncOptions[]{kReplicationTargetName,
                                                    {"--bucket", Kind::text, "BUCKET", "Only this source bucket."}};
 constexpr Option kReplicationTargetNameOptions[]{kReplicationTargetName};
 
-Result<std::string> replication_target_path(const Arguments& arguments) {
-  constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-  const std::string& name = arguments.text("NAME");
-  if (name.empty() || name.find_first_not_of(kLetters) != std::string::npos) {
-    return usage("a target's name has only letters, digits, hyphens and underscores");
-  }
-  return "replication-targets/" + name;
-}
+constexpr TargetRoutes kReplicationTargetRoutes{"replication-targets"};
 
-Result<object> request_replication_target_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, replication_target_path(arguments));
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+Result<object> replication_target_settings(const Arguments& arguments, const Environment& environment) {
   TRY_LET(object body, remote_store_body(arguments, environment, "the other store's credentials"));
   body["bucket"] = arguments.text("--bucket");
   body["bandwidth"] = arguments.number("--bandwidth");
   body["allow_onward_replication"] = arguments.flag("--allow-onward-replication");
-  body["replace"] = arguments.flag("--replace");
-  return server.call("PUT", path, {}, boost::json::serialize(body));
+  return body;
 }
 
 Report render_replication_target_add(const object& result, const Arguments&) {
@@ -67,10 +57,6 @@ Report render_replication_target_add(const object& result, const Arguments&) {
   if (const std::string warning = text_at(result, "warning"); !warning.empty()) text += "Warning: " + warning + "\n";
   return {text + fmt::format("Added replication target {}. Use this ARN as the destination bucket of a rule:\n{}\n",
                              text_at(result, "name"), text_at(result, "arn"))};
-}
-
-Result<object> request_replication_target_list(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "GET", "replication-targets");
 }
 
 std::string lag_of(const object& bucket) {
@@ -121,7 +107,7 @@ Report render_replication_target_list(const object& result, const Arguments&) {
 }
 
 Result<object> request_replication_target_resync(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, replication_target_path(arguments));
+  TRY_LET(const std::string path, kReplicationTargetRoutes.path(arguments));
   AdminClient::Parameters parameters;
   if (!arguments.text("--bucket").empty()) parameters.emplace_back("bucket", arguments.text("--bucket"));
   return call(arguments, environment, "POST", path + "/resync", std::move(parameters));
@@ -130,11 +116,6 @@ Result<object> request_replication_target_resync(const Arguments& arguments, con
 Report render_replication_target_resync(const object& result, const Arguments&) {
   return {fmt::format("Started a scan of {}. `firn replication-target list` shows the progress.\n",
                       format_count(array_at(result, "buckets").size(), "bucket"))};
-}
-
-Result<object> request_replication_target_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, replication_target_path(arguments));
-  return call(arguments, environment, "DELETE", path);
 }
 
 Report render_replication_target_remove(const object& result, const Arguments&) {
@@ -147,7 +128,7 @@ extern const Command kReplicationTargetAdd{
     .name = "replication-target add",
     .summary = "Add a bucket of an S3 store that replication rules can copy to.",
     .options = kReplicationTargetAddOptions,
-    .request = request_replication_target_add,
+    .request = request_target_add<kReplicationTargetRoutes, replication_target_settings>,
     .render = render_replication_target_add,
     .details =
         "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the store's credentials, or enter them on the "
@@ -156,7 +137,7 @@ extern const Command kReplicationTargetAdd{
 extern const Command kReplicationTargetList{
     .name = "replication-target list",
     .summary = "List the replication targets with their ARNs, and each bucket's lag and failures.",
-    .request = request_replication_target_list,
+    .request = request_target_list<kReplicationTargetRoutes>,
     .render = render_replication_target_list};
 
 extern const Command kReplicationTargetResync{
@@ -170,7 +151,7 @@ extern const Command kReplicationTargetResync{
 extern const Command kReplicationTargetRemove{.name = "replication-target remove",
                                               .summary = "Remove a replication target that no bucket uses.",
                                               .options = kReplicationTargetNameOptions,
-                                              .request = request_replication_target_remove,
+                                              .request = request_target_remove<kReplicationTargetRoutes>,
                                               .render = render_replication_target_remove,
                                               .details = "Its credentials are deleted. The replicas stay."};
 

@@ -11,10 +11,10 @@
 #include "commands/await_sync.h"
 #include "firn/base/try.h"
 #include "firn/config/quantities.h"
-#include "firn/tls/tls_files.h"
 #include "json_fields.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "target_requests.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -56,22 +56,8 @@ constexpr Option kSiteRemoveOptions[]{
     {"--force", Kind::flag, "", "With this site's own name: detach although the other sites are unreachable."},
 };
 
-Result<std::string> site_path(const Arguments& arguments) {
-  const std::string& name = arguments.text("NAME");
-  if (name.empty() || name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") != std::string::npos) {
-    return usage("a site name has only lower-case letters, digits and hyphens, such as eu-west");
-  }
-  return "sites/" + name;
-}
-
-Result<> add_authorities(const Arguments& arguments, const char* option, std::string_view field, object& body) {
-  const std::string& file = arguments.text(option);
-  if (file.empty()) return {};
-  const auto trusted = read_tls_authorities({file, option});
-  if (!trusted) return usage(trusted.error().detail);
-  body[field] = *trusted;
-  return {};
-}
+constexpr TargetRoutes kSiteRoutes{"sites", "abcdefghijklmnopqrstuvwxyz0123456789-",
+                                   "a site name has only lower-case letters, digits and hyphens, such as eu-west"};
 
 /// The options that `add` and `set` share, as far as they were given.
 Result<object> settings_of(const Arguments& arguments) {
@@ -85,7 +71,7 @@ Result<object> settings_of(const Arguments& arguments) {
     if (!rate) return usage("--bandwidth takes bytes a second, such as 100MiB");
     body["bytes_per_second"] = *rate;
   }
-  TRY(add_authorities(arguments, "--remote-ca-file", "ca_pem", body));
+  TRY(add_authorities(arguments, body));
   return body;
 }
 
@@ -100,9 +86,9 @@ std::string describe_site(const object& site) {
 }
 
 Result<object> request_site_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, site_path(arguments));
+  TRY_LET(const std::string path, kSiteRoutes.path(arguments));
   TRY_LET(object body, settings_of(arguments));
-  TRY(add_authorities(arguments, "--own-ca-file", "own_ca_pem", body));
+  TRY(add_authorities(arguments, body, "--own-ca-file", "own_ca_pem"));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   TRY_LET(const Credential given, require_remote_keys({}, environment, "the other site's administrator credential"));
   body["own_name"] = arguments.text("--own-name");
@@ -123,7 +109,7 @@ Report render_site_add(const object& result, const Arguments& arguments) {
 }
 
 Result<object> request_site_set(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, site_path(arguments));
+  TRY_LET(const std::string path, kSiteRoutes.path(arguments));
   TRY_LET(object body, settings_of(arguments));
   if (arguments.flag("--all-buckets") && !body.emplace("buckets", boost::json::array()).second) {
     return usage("give either --bucket or --all-buckets");
@@ -139,7 +125,7 @@ Result<object> request_site_set(const Arguments& arguments, const Environment& e
 Report render_set(const object& result, const Arguments&) { return {describe_site(result)}; }
 
 Result<object> request_site_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, site_path(arguments));
+  TRY_LET(const std::string path, kSiteRoutes.path(arguments));
   AdminClient::Parameters parameters;
   if (const std::string& bucket = arguments.text("--bucket"); !bucket.empty())
     parameters.emplace_back("bucket", bucket);

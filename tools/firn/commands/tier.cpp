@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -15,6 +14,7 @@
 #include "progress.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "target_requests.h"
 #include "text.h"
 
 namespace firn::cli {
@@ -46,29 +46,21 @@ constexpr Option kTierAddOptions[]{
 };
 constexpr Option kTierNameOptions[]{kTierName};
 
-Result<std::string> tier_path(const Arguments& arguments) {
-  const std::string& name = arguments.text("NAME");
-  if (name.empty() || name.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") != std::string::npos) {
-    return client_error(Errc::invalid_argument,
-                        "a tier's name has only upper-case letters, digits, hyphens and underscores, such as COLD");
-  }
-  return "tiers/" + name;
-}
+constexpr TargetRoutes kTierRoutes{
+    "tiers", "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-",
+    "a tier's name has only upper-case letters, digits, hyphens and underscores, such as COLD"};
 
 std::string location_of(const object& tier) {
   return fmt::format("{}/{}/{}", text_at(tier, "url"), text_at(tier, "bucket"), text_at(tier, "prefix"));
 }
 
-Result<object> request_tier_add(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, tier_path(arguments));
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+Result<object> tier_settings(const Arguments& arguments, const Environment& environment) {
   TRY_LET(object body, remote_store_body(arguments, environment, "the remote store's credentials"));
   body["bucket"] = arguments.text("--bucket");
   body["prefix"] = arguments.text("--prefix");
   body["storage_class"] = arguments.text("--storage-class");
   body["timeout_seconds"] = arguments.number("--timeout");
-  body["replace"] = arguments.flag("--replace");
-  return server.call("PUT", path, {}, boost::json::serialize(body));
+  return body;
 }
 
 Report render_tier_add(const object& result, const Arguments&) {
@@ -76,10 +68,6 @@ Report render_tier_add(const object& result, const Arguments&) {
       fmt::format("Tier {0} is at {1}. The store verifies uploads by {2}.\n"
                   "To use it, name {0} as the storage class of a lifecycle transition.\n",
                   text_at(result, "name"), location_of(result), text_at(result, "upload_checksum"))};
-}
-
-Result<object> request_tier_list(const Arguments& arguments, const Environment& environment) {
-  return call(arguments, environment, "GET", "tiers");
 }
 
 Report render_tier_list(const object& result, const Arguments&) {
@@ -110,19 +98,9 @@ Report render_tier_list(const object& result, const Arguments&) {
   return {table.text() + warnings};
 }
 
-Result<object> request_tier_check(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, tier_path(arguments));
-  return call(arguments, environment, "POST", path + "/check");
-}
-
 Report render_tier_check(const object& result, const Arguments&) {
   return {fmt::format("Tier {} is healthy: a probe object was written, read, listed and deleted at {}\n",
                       text_at(result, "name"), location_of(result))};
-}
-
-Result<object> request_tier_remove(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, tier_path(arguments));
-  return call(arguments, environment, "DELETE", path);
 }
 
 Report render_tier_remove(const object& result, const Arguments&) {
@@ -135,7 +113,7 @@ std::string recovery_progress(const object& status) {
 }
 
 Result<object> request_recover(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string tier, tier_path(arguments));
+  TRY_LET(const std::string tier, kTierRoutes.path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
   return recover_tier(server, tier);
 }
@@ -173,7 +151,7 @@ extern const Command kTierAdd{
     .name = "tier add",
     .summary = "Add a bucket of another S3 store as a tier.",
     .options = kTierAddOptions,
-    .request = request_tier_add,
+    .request = request_target_add<kTierRoutes, tier_settings>,
     .render = render_tier_add,
     .details =
         "Set FIRN_REMOTE_ACCESS_KEY and FIRN_REMOTE_SECRET_KEY to the store's credentials, or enter them on the "
@@ -181,19 +159,19 @@ extern const Command kTierAdd{
 
 extern const Command kTierList{.name = "tier list",
                                .summary = "List the tiers and their usage.",
-                               .request = request_tier_list,
+                               .request = request_target_list<kTierRoutes>,
                                .render = render_tier_list};
 
 extern const Command kTierCheck{.name = "tier check",
                                 .summary = "Write, read, list and delete a probe object in a tier.",
                                 .options = kTierNameOptions,
-                                .request = request_tier_check,
+                                .request = request_target_check<kTierRoutes>,
                                 .render = render_tier_check};
 
 extern const Command kTierRemove{.name = "tier remove",
                                  .summary = "Remove an empty tier that no lifecycle rule names.",
                                  .options = kTierNameOptions,
-                                 .request = request_tier_remove,
+                                 .request = request_target_remove<kTierRoutes>,
                                  .render = render_tier_remove};
 
 extern const Command kTierRecover{
