@@ -1,5 +1,6 @@
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <filesystem>
 #include <optional>
@@ -37,6 +38,15 @@ Result<std::filesystem::path> absolute_path(const RouteRequest& request, std::st
 
 /// The text of an error for administrators. Unlike that for S3 clients, it may name hosts and paths.
 std::string describe_failure(const Error& failure);
+
+/// For the routes of remote targets. An unknown or taken name would be reported as 500, although the request is at
+/// fault. Errors with one of the `other_codes` also become Errc::invalid_request, if they have a message.
+template <class T>
+Result<T> as_bad_request(Result<T> result, std::same_as<Errc> auto... other_codes) {
+  const bool is_other = (... || (result.code() == other_codes)) && !result.error().message.empty();
+  if (!is_other && result.code() != Errc::not_found && result.code() != Errc::already_exists) return result;
+  return client_error(Errc::invalid_request, describe_failure(result.error()));
+}
 
 // The API counts drives from 1.
 constexpr std::uint64_t drive_number(DriveIndex drive) { return drive.value + std::uint64_t{1}; }

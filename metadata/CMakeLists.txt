@@ -5,7 +5,9 @@ firn_library(metadata_client
     src/backup_times.cpp
     src/checksum.cpp
     src/ciphertext.cpp
+    src/consumers.cpp
     src/entries.cpp
+    src/registry.cpp
     src/model.cpp
     src/former_names.cpp
     src/table_queue.cpp
@@ -27,13 +29,14 @@ firn_library(metadata_client
     include/firn/metadata/map_record.h
     include/firn/metadata/sealed.h
     include/firn/metadata/sealed_entries.h
-    include/firn/metadata/replaceable_entries.h
+    include/firn/metadata/registry.h
     include/firn/metadata/entry_value.h
     include/firn/metadata/groups.h
     include/firn/metadata/model.h
     include/firn/metadata/table_queue.h
     include/firn/metadata/typed.h
     include/firn/metadata/changes.h
+    include/firn/metadata/consumers.h
     include/firn/metadata/checked_change.h
     include/firn/metadata/dialect.h
     include/firn/metadata/import.h

@@ -108,17 +108,17 @@ Task<json::object> add_event_target(const RouteRequest& request, events::Notifie
   CO_TRY_LET(const events::Target target, event_target_of(body));
   const events::Targets::AddOptions options{.replace = iceberg::flag(body, "replace"),
                                             .connect = !iceberg::flag(body, "skip_check")};
-  CO_TRY(co_await notifier.targets().add(request.path.name, target, options));
+  CO_TRY(as_bad_request(co_await notifier.targets().add(request.path.name, target, options)));
   co_return event_target_json(request.path.name, target);
 }
 
 Task<json::object> remove_event_target(const RouteRequest& request, events::Notifier& notifier) {
-  CO_TRY_LET(const std::uint64_t discarded, co_await notifier.targets().remove(request.path.name));
+  CO_TRY_LET(const std::uint64_t discarded, as_bad_request(co_await notifier.targets().remove(request.path.name)));
   co_return json::object{{"name", request.path.name}, {"discarded_changes", discarded}};
 }
 
 Task<json::object> check_event_target(const RouteRequest& request, events::Notifier& notifier) {
-  CO_TRY(co_await notifier.targets().check(request.path.name));
+  CO_TRY(as_bad_request(co_await notifier.targets().check(request.path.name)));
   co_return json::object{{"name", request.path.name}};
 }
 

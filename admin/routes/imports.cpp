@@ -19,13 +19,9 @@ using iceberg::kOptional;
 using iceberg::Shape;
 
 Result<importing::Options> options_of(const json::object& body) {
+  TRY_LET(const S3Access access, s3_access_of(body));
   TRY(iceberg::check_shape(body, "request",
-                           {{"url", Shape::string},
-                            {"access_key", Shape::string, kOptional},
-                            {"secret_key", Shape::string, kOptional},
-                            {"region", Shape::string, kOptional},
-                            {"ca_pem", Shape::string, kOptional},
-                            {"buckets", Shape::string_list, kOptional},
+                           {{"buckets", Shape::string_list, kOptional},
                             {"bytes_per_second", Shape::count, kOptional},
                             {"transfers", Shape::count, kOptional},
                             {"timeout_seconds", Shape::count, kOptional},
@@ -33,23 +29,22 @@ Result<importing::Options> options_of(const json::object& body) {
                             {"accept_etag_mismatch", Shape::boolean, kOptional},
                             {"final", Shape::boolean, kOptional},
                             {"force", Shape::boolean, kOptional}}));
-  const auto text = [&](std::string_view name) { return std::string(iceberg::optional_text(body, name).value_or("")); };
   const auto count = [&](std::string_view name) {
     return static_cast<std::uint64_t>(iceberg::optional_number(body, name).value_or(0));
   };
-  importing::Options options{.url = text("url"),
-                             .region = text("region"),
-                             .ca_pem = text("ca_pem"),
-                             .access_key = text("access_key"),
-                             .secret_key = text("secret_key"),
+  importing::Options options{.url = access.url,
+                             .region = access.region,
+                             .ca_pem = access.ca_pem,
+                             .access_key = access.access_key,
+                             .secret_key = access.secret_key,
                              .bytes_per_second = count("bytes_per_second"),
                              .transfers = count("transfers"),
                              .timeout_seconds = count("timeout_seconds"),
                              .refresh = iceberg::flag(body, "refresh"),
                              .accept_etag_mismatch = iceberg::flag(body, "accept_etag_mismatch"),
                              .is_final = iceberg::flag(body, "final"),
-                             .force = iceberg::flag(body, "force")};
-  TRY_LET(options.access, s3_options_of(body));
+                             .force = iceberg::flag(body, "force"),
+                             .access = access.options};
   for (const json::value& bucket : iceberg::items(body, "buckets")) options.buckets.emplace_back(bucket.as_string());
   return options;
 }

@@ -83,13 +83,6 @@ Result<iceberg::CatalogSettings> catalog_settings_of(const json::object& body) {
       .proxy = member("proxy")};
 }
 
-/// These would be reported as Firn's own 500 or 403, although the request or the other catalog is at fault.
-Error as_bad_catalog_request(Error failure) {
-  constexpr std::array kCodes{Errc::not_found, Errc::already_exists, Errc::io_error, Errc::access_denied};
-  if (!failure.message.empty() && std::ranges::count(kCodes, failure.code) != 0) failure.code = Errc::invalid_request;
-  return failure;
-}
-
 }  // namespace
 
 Task<json::object> list_catalogs(iceberg::RemoteCatalogs& catalogs, metadata::Client& metadata) {
@@ -109,13 +102,13 @@ Task<json::object> add_catalog(const RouteRequest& request, iceberg::RemoteCatal
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
   CO_TRY_LET(iceberg::CatalogSettings settings, catalog_settings_of(body));
   const auto added = co_await catalogs.add(request.path.name, std::move(settings), iceberg::flag(body, "replace"));
-  if (!added) co_return as_bad_catalog_request(added.error());
+  // A failure of the other catalog must not be reported as Firn's own 500 or 403.
+  CO_TRY(as_bad_request(added, Errc::io_error, Errc::access_denied, Errc::revision_mismatch));
   co_return catalog_json(*added);
 }
 
 Task<json::object> remove_catalog(const RouteRequest& request, iceberg::RemoteCatalogs& catalogs) {
-  const auto removed = co_await catalogs.remove(request.path.name);
-  if (!removed) co_return as_bad_catalog_request(removed.error());
+  CO_TRY(as_bad_request(co_await catalogs.remove(request.path.name)));
   co_return json::object{{"name", request.path.name}};
 }
 

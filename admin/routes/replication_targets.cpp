@@ -2,7 +2,6 @@
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "firn/base/try.h"
@@ -48,30 +47,22 @@ json::object bucket_json(const push::BucketStatus& status) {
 }
 
 Result<push::Target> replication_target_of(const json::object& body) {
+  TRY_LET(const S3Access access, s3_access_of(body));
   TRY(iceberg::check_shape(body, "request",
-                           {{"url", Shape::string},
-                            {"bucket", Shape::string},
-                            {"access_key", Shape::string, kOptional},
-                            {"secret_key", Shape::string, kOptional},
-                            {"region", Shape::string, kOptional},
-                            {"ca_pem", Shape::string, kOptional},
+                           {{"bucket", Shape::string},
                             {"bandwidth", Shape::count, kOptional},
                             {"allow_onward_replication", Shape::boolean, kOptional},
                             {"replace", Shape::boolean, kOptional}}));
-  const auto member = [&body](std::string_view name) {
-    return std::string(iceberg::optional_text(body, name).value_or(""));
-  };
-  TRY_LET(const outbound::S3Options options, s3_options_of(body));
   return push::Target{
-      .url = member("url"),
-      .bucket = member("bucket"),
-      .region = member("region"),
-      .access_key = member("access_key"),
-      .secret_key = member("secret_key"),
-      .ca_pem = member("ca_pem"),
+      .url = access.url,
+      .bucket = std::string(body.at("bucket").as_string()),
+      .region = access.region,
+      .access_key = access.access_key,
+      .secret_key = access.secret_key,
+      .ca_pem = access.ca_pem,
       .bytes_per_second = static_cast<std::uint64_t>(iceberg::optional_number(body, "bandwidth").value_or(0)),
       .allow_onward = iceberg::flag(body, "allow_onward_replication"),
-      .options = options};
+      .options = access.options};
 }
 
 }  // namespace
@@ -96,20 +87,20 @@ Task<json::object> add_replication_target(const RouteRequest& request, push::Pus
   CO_TRY_LET(const json::object body, iceberg::parse_json_object(request.http.body));
   CO_TRY_LET(const push::Target target, replication_target_of(body));
   CO_TRY_LET(const auto added,
-             co_await pusher.targets().add(request.path.name, target, iceberg::flag(body, "replace")));
+             as_bad_request(co_await pusher.targets().add(request.path.name, target, iceberg::flag(body, "replace"))));
   json::object row = replication_target_json(request.path.name, added.target);
   row["warning"] = added.warning;
   co_return row;
 }
 
 Task<json::object> remove_replication_target(const RouteRequest& request, push::Pusher& pusher) {
-  CO_TRY(co_await pusher.targets().remove(request.path.name));
+  CO_TRY(as_bad_request(co_await pusher.targets().remove(request.path.name)));
   co_return json::object{{"name", request.path.name}};
 }
 
 Task<json::object> resync_replication_target(const RouteRequest& request, push::Pusher& pusher) {
   const std::string bucket(request.http.parameter("bucket"));
-  CO_TRY_LET(const auto buckets, co_await pusher.targets().resync(request.path.name, bucket));
+  CO_TRY_LET(const auto buckets, as_bad_request(co_await pusher.targets().resync(request.path.name, bucket)));
   co_return json::object{{"name", request.path.name}, {"buckets", json::array(buckets.begin(), buckets.end())}};
 }
 

@@ -45,39 +45,27 @@ json::object tier_json(const tiers::Tier& tier) {
 }
 
 Result<tiers::TierSettings> tier_settings_of(const json::object& body) {
+  TRY_LET(const S3Access access, s3_access_of(body));
   TRY(iceberg::check_shape(body, "request",
-                           {{"url", Shape::string},
-                            {"bucket", Shape::string},
-                            {"access_key", Shape::string, kOptional},
-                            {"secret_key", Shape::string, kOptional},
+                           {{"bucket", Shape::string},
                             {"prefix", Shape::string, kOptional},
-                            {"region", Shape::string, kOptional},
-                            {"ca_pem", Shape::string, kOptional},
                             {"storage_class", Shape::string, kOptional},
                             {"timeout_seconds", Shape::int32, kOptional},
                             {"replace", Shape::boolean, kOptional}}));
   const auto member = [&body](std::string_view name) {
     return std::string(iceberg::optional_text(body, name).value_or(""));
   };
-  TRY_LET(const outbound::S3Options options, s3_options_of(body));
   return tiers::TierSettings{
-      .url = member("url"),
+      .url = access.url,
       .bucket = member("bucket"),
       .prefix = member("prefix"),
-      .region = member("region"),
-      .access_key = member("access_key"),
-      .secret_key = member("secret_key"),
-      .ca_pem = member("ca_pem"),
+      .region = access.region,
+      .access_key = access.access_key,
+      .secret_key = access.secret_key,
+      .ca_pem = access.ca_pem,
       .storage_class = member("storage_class"),
       .timeout_seconds = static_cast<std::uint32_t>(iceberg::optional_number(body, "timeout_seconds").value_or(0)),
-      .options = options};
-}
-
-/// These would be reported as 500, although the request is at fault.
-template <class T>
-Result<T> as_bad_request(Result<T> result) {
-  if (result.code() != Errc::not_found && result.code() != Errc::already_exists) return result;
-  return client_error(Errc::invalid_request, describe_failure(result.error()));
+      .options = access.options};
 }
 
 bool names_tier(const lifecycle::Rule& rule, const std::string& tier) {
@@ -138,7 +126,8 @@ Task<json::object> add_tier(const RouteRequest& request, tiers::RemoteTiers& rem
   const std::string& name = request.path.name;
   const std::function<Task<>()> admit = [&mover, &name] { return mover.admit(name); };
   const bool replace = iceberg::flag(body, "replace");
-  CO_TRY_LET(const tiers::Tier added, as_bad_request(co_await remotes.add(name, settings, replace, admit)));
+  CO_TRY_LET(const tiers::Tier added,
+             as_bad_request(co_await remotes.add(name, settings, replace, admit), Errc::revision_mismatch));
   co_return tier_json(added);
 }
 

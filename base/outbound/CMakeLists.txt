@@ -27,6 +27,7 @@ firn_library(outbound
     include/firn/outbound/client.h
     include/firn/outbound/s3_client.h
     include/firn/outbound/s3_options.h
+    include/firn/outbound/session_cache.h
     include/firn/outbound/shared_client.h
     include/firn/outbound/signer.h
     include/firn/outbound/url.h

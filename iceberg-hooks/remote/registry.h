@@ -2,14 +2,16 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "firn/base/result.h"
 #include "firn/iceberg/remote_catalogs.h"
-#include "firn/metadata/entries.h"
+#include "firn/metadata/registry.h"
 
 /// The configured catalogs, as entries of the cluster's scope.
 namespace firn::iceberg::remote {
+
+inline constexpr std::string_view kKind = "remote-catalog";
+inline constexpr metadata::Registry kCatalogRegistry{kKind, "catalog", "firn catalog remove {}"};
 
 /// The value of an entry. Members are stored by position (wire.h): append only.
 struct StoredCatalog {
@@ -29,12 +31,8 @@ struct CatalogEntry {
 /// Errc::invalid_argument, with a message that repeats no value.
 Result<> check_settings(std::string_view name, const CatalogSettings& settings);
 
+Result<CatalogEntry> decode_catalog(const metadata::Entry& entry);
 /// Errc::not_found.
 Task<CatalogEntry> read_catalog(metadata::Client& client, std::string name);
-Task<std::vector<CatalogEntry>> read_catalogs(metadata::Client& client);
-/// Errc::already_exists unless the stored revision is that of `entry`.
-Task<> write_catalog(metadata::Client& client, const CatalogEntry& entry);
-/// Errc::not_found.
-Task<> erase_catalog(metadata::Client& client, std::string name);
 
 }  // namespace firn::iceberg::remote

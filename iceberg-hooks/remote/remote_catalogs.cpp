@@ -2,15 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <atomic>
-#include <boost/asio/post.hpp>
-#include <map>
 #include <utility>
 
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/runtime.h"
 #include "firn/objects/store.h"
+#include "firn/outbound/session_cache.h"
 #include "listing.h"
 #include "registry.h"
 #include "remote_table.h"
@@ -19,51 +17,29 @@
 namespace firn::iceberg {
 
 using remote::CatalogEntry;
+using remote::kCatalogRegistry;
 using remote::Session;
 
 struct RemoteCatalogs::State {
-  struct Cached {
-    metadata::Revision revision = metadata::kAbsent;
-    std::shared_ptr<Session> session;
-  };
-  struct PerThread {
-    std::map<std::string, Cached> by_name;
-    std::vector<std::weak_ptr<Session>> all;  ///< Includes those that only a call under way holds.
-  };
-
   State(Runtime& given_runtime, objects::Store& given_store)
-      : runtime(given_runtime), store(given_store), threads(runtime.io_threads()) {}
-
-  PerThread& own() { return threads.at(Runtime::current()); }
-
-  std::shared_ptr<Session> new_session(const std::string& name, const CatalogSettings& settings) {
-    auto created = std::make_shared<Session>(runtime, name, settings);
-    if (stopped) created->close();
-    std::erase_if(own().all, [](const auto& each) { return each.expired(); });
-    own().all.push_back(created);
-    return created;
-  }
+      : runtime(given_runtime), store(given_store), sessions(runtime) {}
 
   /// Reads the entry for every call, so that a change on any node applies at once. An empty `id` matches any.
   Task<std::shared_ptr<Session>> session(std::string name, std::string id) {
     const auto entry = co_await remote::read_catalog(store.metadata(), name);
-    if (entry.code() == Errc::not_found) own().by_name.erase(name);
+    if (entry.code() == Errc::not_found) sessions.forget(name);
     if (!entry) co_return entry.error();
     if (!id.empty() && id != entry->stored.id) {
       co_return client_error(Errc::not_found, fmt::format("Catalog {} was removed and added again.", name));
     }
-    Cached& cached = own().by_name[name];
-    if (cached.revision < entry->revision) cached = {entry->revision, new_session(name, entry->stored.settings)};
-    co_return cached.session;
+    const auto open = [&] { return sessions.create(runtime, name, entry->stored.settings); };
+    co_return sessions.find_or_open(name, entry->revision, open);
   }
 
-  /// The entry that `add` replaces, or one without a revision if the name is free.
-  Task<CatalogEntry> claim(const std::string& name, bool replace) {
-    auto entry = co_await remote::read_catalog(store.metadata(), name);
-    if (entry && !replace) {
-      co_return client_error(Errc::already_exists, fmt::format("Catalog {} exists. Use --replace to change it.", name));
-    }
-    if (entry.code() != Errc::not_found) co_return entry;
+  /// Returns the catalog that `add` replaces, or an empty one if no bucket has the name either.
+  Task<CatalogEntry> claim(const metadata::Entry& prepared) {
+    if (prepared.revision != metadata::kAbsent) co_return remote::decode_catalog(prepared);
+    const std::string& name = prepared.key;
     const auto bucket = co_await store.find_bucket(name);
     if (bucket.code() == Errc::no_such_bucket || bucket.code() == Errc::invalid_bucket_name) {
       co_return CatalogEntry{.name = name};
@@ -78,8 +54,7 @@ struct RemoteCatalogs::State {
 
   Runtime& runtime;
   objects::Store& store;
-  std::vector<PerThread> threads;
-  std::atomic<bool> stopped = false;
+  outbound::SessionCache<Session> sessions;
 };
 
 RemoteCatalogs::RemoteCatalogs(Runtime& runtime, objects::Store& store)
@@ -87,21 +62,14 @@ RemoteCatalogs::RemoteCatalogs(Runtime& runtime, objects::Store& store)
 
 RemoteCatalogs::~RemoteCatalogs() = default;
 
-void RemoteCatalogs::stop() {
-  state_->stopped = true;
-  for (std::size_t i = 0; i < state_->threads.size(); ++i) {
-    boost::asio::post(state_->runtime.io(i), [this] {
-      for (const auto& each : state_->own().all) {
-        if (const auto session = each.lock()) session->close();
-      }
-    });
-  }
-}
+void RemoteCatalogs::stop() { state_->sessions.stop(); }
 
 Task<RemoteCatalog> RemoteCatalogs::add(std::string name, CatalogSettings settings, bool replace) {
   CO_TRY(remote::check_settings(name, settings));
-  CO_TRY_LET(CatalogEntry entry, co_await state_->claim(name, replace));
-  const auto session = state_->new_session(name, settings);
+  metadata::Client& client = state_->store.metadata();
+  CO_TRY_LET(const metadata::Entry prepared, co_await kCatalogRegistry.prepare_write(client, name, replace));
+  CO_TRY_LET(CatalogEntry entry, co_await state_->claim(prepared));
+  const auto session = state_->sessions.create(state_->runtime, name, settings);
   CO_TRY(co_await remote::check_connection(*session));
   remote::StoredCatalog& stored = entry.stored;
   if (stored.settings.url != settings.url || stored.settings.warehouse != settings.warehouse) {
@@ -109,24 +77,27 @@ Task<RemoteCatalog> RemoteCatalogs::add(std::string name, CatalogSettings settin
     stored.added_ms = system_clock_source().now_unix_ms();
   }
   stored.settings = std::move(settings);
-  CO_TRY(co_await remote::write_catalog(state_->store.metadata(), entry));
+  CO_TRY(co_await kCatalogRegistry.write(client, prepared, metadata::encode_value(stored)));
   log::info("added catalog {} at {}", name, stored.settings.url);
   co_return entry.summary();
 }
 
 Task<> RemoteCatalogs::remove(std::string_view name) {
   const std::string key(name);
-  CO_TRY(co_await remote::erase_catalog(state_->store.metadata(), key));
-  state_->own().by_name.erase(key);
+  CO_TRY(co_await kCatalogRegistry.read(state_->store.metadata(), key));
+  CO_TRY(co_await kCatalogRegistry.remove(state_->store.metadata(), key));
+  state_->sessions.forget(key);
   log::info("removed catalog {}", key);
   co_return Unit{};
 }
 
 Task<std::vector<RemoteCatalog>> RemoteCatalogs::list() {
-  CO_TRY_LET(const auto entries, co_await remote::read_catalogs(state_->store.metadata()));
+  CO_TRY_LET(const auto entries, co_await kCatalogRegistry.list(state_->store.metadata()));
   std::vector<RemoteCatalog> catalogs;
-  catalogs.reserve(entries.size());
-  for (const CatalogEntry& entry : entries) catalogs.push_back(entry.summary());
+  for (const metadata::Entry& entry : entries) {
+    CO_TRY_LET(const CatalogEntry catalog, remote::decode_catalog(entry));
+    catalogs.push_back(catalog.summary());
+  }
   co_return catalogs;
 }
 

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 #include <utility>
 
 #include "firn/base/log.h"
 #include "firn/base/numbers.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/objects/store.h"
 #include "journal_rows.h"
@@ -52,12 +52,10 @@ Task<JournalBatch> read_batch(metadata::Client& metadata, const Journal& journal
   CO_TRY_LET(const metadata::Bucket bucket, co_await metadata.find_bucket(journal.configuration.bucket));
   JournalBatch batch{.cursor = status.consumer.cursor};
   std::string row;
-  while (batch.cursor.sequence < last && !batch.is_cut) {
-    const auto limit = std::min<std::uint64_t>(last - batch.cursor.sequence, metadata::kPageRowsMax);
-    const metadata::ReadChanges query{status.consumer.bucket, batch.cursor.sequence, static_cast<std::uint32_t>(limit)};
-    CO_TRY_LET(const metadata::ChangePage page, co_await metadata.read(query));
-    if (page.changes.empty()) break;
-    for (const Change& change : page.changes) {
+  for (metadata::ChangeReader reader(metadata, status.consumer); !batch.is_cut;) {
+    CO_TRY_LET(const std::vector<Change> changes, co_await reader.next(metadata::kPageRowsMax, last));
+    if (changes.empty()) break;
+    for (const Change& change : changes) {
       batch.cursor = change.position;
       batch.mark = {change.position.sequence, std::max(batch.mark.time_ms, change.time_ms)};
       if (!has_journal_row(change) || written.covers(change)) continue;
@@ -100,12 +98,7 @@ Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, const 
   journal.configuration.bucket_id = status.consumer.bucket;
   journal.configuration.missed_ms = now;
   metadata::ChangeConsumers command{.bucket = status.consumer.bucket};
-  if (status.consumer.lost) {
-    command.consumers.push_back({.action = ConsumerChange::Action::restart,
-                                 .name = status.consumer.name,
-                                 .holds_bytes = true,
-                                 .expected = status.consumer.revision});
-  }
+  if (status.consumer.lost) command.consumers.push_back(metadata::restart_at_head(status.consumer));
   command.entries.push_back(journal.update());
   CO_TRY(co_await metadata.execute(std::move(command)));
   gateway::missed_journal_changes().add(missed);
@@ -115,15 +108,7 @@ Task<> skip_gap(metadata::Client& metadata, Journal& journal, UnixMs now, const 
 }
 
 Task<std::vector<ConsumerStatus>> list_journal_consumers(metadata::Client& metadata, metadata::GroupId group) {
-  metadata::ListConsumers query{.scope = metadata::group_scope(group),
-                                .name_prefix = std::string(gateway::kJournalKind)};
-  for (std::vector<ConsumerStatus> all;;) {
-    CO_TRY_LET(auto page, co_await metadata.read(query));
-    std::ranges::move(page.rows, std::back_inserter(all));
-    if (!page.truncated || page.rows.empty()) co_return all;
-    query.after_bucket = all.back().consumer.bucket;
-    query.after_name = all.back().consumer.name;
-  }
+  return metadata::list_consumers(metadata, metadata::group_scope(group), gateway::kJournalKind);
 }
 
 /// The gaps of deleted buckets. One page is enough for the health list, and the others follow as these expire.
@@ -191,9 +176,8 @@ Task<bool> Journals::serve(const ConsumerStatus& listed, Memory& memory) {
     co_return false;
   }
   if (const ConsumerStatus& status = *journal.consumer; status.consumer.lost) {
-    const std::uint64_t head = status.head.sequence, read = status.consumer.cursor.sequence;
-    CO_TRY(
-        co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a stall", head > read ? head - read : 1));
+    const std::uint64_t missed = std::max<std::uint64_t>(lag_changes(status), 1);
+    CO_TRY(co_await skip_gap(metadata, journal, context_.clock.now_unix_ms(), "a stall", missed));
     co_return true;
   }
   if (journal.configuration.bucket_id != bucket) {

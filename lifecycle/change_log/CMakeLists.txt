@@ -6,6 +6,7 @@ firn_library(changelog
     trim_limits.cpp
     trim_limits.h
   HEADERS
+    include/firn/changelog/dispatcher.h
     include/firn/changelog/follower.h
     include/firn/changelog/trim_job.h
   DEPS base jobs metadata_client

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "firn/metadata/consumers.h"
+
 namespace firn::changelog {
 namespace {
 
@@ -34,17 +36,15 @@ ScanPoint point_after(const metadata::KeyedVersion& last) {
 class Round {
  public:
   Round(metadata::Client& client, Consumer& consumer, Sink& sink, std::uint32_t page_rows)
-      : client_(client), consumer_(consumer), sink_(sink), page_rows_(page_rows), cursor_(consumer.cursor) {}
+      : client_(client), consumer_(consumer), sink_(sink), page_rows_(page_rows), reader_(client, consumer) {}
 
   Task<bool> run() {
-    CO_TRY_LET(metadata::ChangePage changes, co_await read_changes(page_rows_));
-    const std::uint64_t head = changes.head.sequence;
-    const bool reaches_head = cursor_.sequence + changes.changes.size() == head;
-    if (consumer_.scanning && reaches_head) co_return co_await scan(std::move(changes.changes));
-    if (changes.changes.empty()) co_return false;
-    CO_TRY(co_await apply(std::move(changes.changes)));
+    CO_TRY_LET(std::vector<Change> changes, co_await reader_.next(page_rows_));
+    if (consumer_.scanning && !reader_.has_more()) co_return co_await scan(std::move(changes));
+    if (changes.empty()) co_return false;
+    CO_TRY(co_await apply(std::move(changes)));
     CO_TRY(co_await advance(consumer_));
-    co_return !reaches_head;
+    co_return reader_.has_more();
   }
 
  private:
@@ -54,13 +54,13 @@ class Round {
     const metadata::ScanBucket query{.bucket = consumer_.bucket, .after = consumer_.scanned, .limit = page_rows_};
     CO_TRY_LET(const metadata::ScanPage page, co_await client_.read(query));
     CO_TRY(co_await apply(std::move(changes)));
-    while (cursor_.sequence < page.position.sequence) {
-      const std::uint64_t missing = std::min<std::uint64_t>(page.position.sequence - cursor_.sequence, page_rows_);
-      CO_TRY_LET(metadata::ChangePage more, co_await read_changes(static_cast<std::uint32_t>(missing)));
-      if (more.changes.empty()) break;
-      CO_TRY(co_await apply(std::move(more.changes)));
+    for (;;) {
+      CO_TRY_LET(std::vector<Change> more, co_await reader_.next(page_rows_, page.position.sequence));
+      if (more.empty()) break;
+      CO_TRY(co_await apply(std::move(more)));
     }
-    if (cursor_ != page.position) co_return error(Errc::consumer_lost, "the page belongs to another history");
+    if (reader_.position() != page.position)
+      co_return error(Errc::consumer_lost, "the page belongs to another history");
     CO_TRY(co_await sink_.apply_page(page));
 
     Consumer next = consumer_;
@@ -72,13 +72,7 @@ class Round {
     co_return true;
   }
 
-  Task<metadata::ChangePage> read_changes(std::uint32_t limit) {
-    return client_.read(metadata::ReadChanges{.bucket = consumer_.bucket, .after = cursor_.sequence, .limit = limit});
-  }
-
   Task<> apply(std::vector<Change> changes) {
-    if (changes.empty()) co_return Unit{};
-    cursor_ = changes.back().position;
     if (consumer_.scanning) {
       std::erase_if(changes, [this](const Change& change) { return is_beyond(change, consumer_.scanned); });
     }
@@ -87,7 +81,7 @@ class Round {
   }
 
   Task<> advance(Consumer next) {
-    next.cursor = cursor_;
+    next.cursor = reader_.position();
     const metadata::AdvanceConsumer command{.bucket = consumer_.bucket, .consumer = std::move(next)};
     CO_TRY_LET(consumer_, co_await client_.execute(command));
     co_return Unit{};
@@ -97,29 +91,20 @@ class Round {
   Consumer& consumer_;
   Sink& sink_;
   const std::uint32_t page_rows_;
-  metadata::Position cursor_;  ///< Ahead of the consumer's, until `advance`.
+  metadata::ChangeReader reader_;  ///< Ahead of the consumer's cursor, until `advance`.
 };
 
 Task<Consumer> read_stored(metadata::Client& client, const Consumer& consumer) {
-  const metadata::ListConsumers query{.scope = consumer.bucket, .name_prefix = consumer.name, .limit = 1};
-  CO_TRY_LET(auto page, co_await client.read(query));
-  if (page.rows.empty() || page.rows.front().consumer.name != consumer.name) {
-    co_return error(Errc::revision_mismatch, "consumer " + consumer.name + " was removed");
-  }
-  co_return std::move(page.rows.front().consumer);
+  CO_TRY_LET(auto status, co_await metadata::find_consumer(client, consumer.bucket, consumer.name));
+  if (!status) co_return error(Errc::revision_mismatch, "consumer " + consumer.name + " was removed");
+  co_return std::move(status->consumer);
 }
 
 /// Starts a new scan if the stored consumer is lost. Otherwise another worker has moved it.
 Task<> restart(metadata::Client& client, Consumer& consumer) {
   CO_TRY_LET(const Consumer stored, co_await read_stored(client, consumer));
   if (!stored.lost) co_return error(Errc::revision_mismatch, "consumer " + consumer.name + " has moved");
-  metadata::ChangeConsumers command{.bucket = consumer.bucket};
-  command.consumers.push_back({.action = metadata::ConsumerChange::Action::restart,
-                               .name = stored.name,
-                               .scan = true,
-                               .holds_bytes = stored.holds_bytes,
-                               .expected = stored.revision});
-  CO_TRY(co_await client.execute(command));
+  CO_TRY(co_await metadata::restart_with_scan(client, stored));
   CO_TRY_LET(consumer, co_await read_stored(client, consumer));
   co_return Unit{};
 }

@@ -8,6 +8,7 @@
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/watch.h"
 #include "trim_limits.h"
@@ -113,17 +114,15 @@ class Pass {
   }
 
   Task<> end_abandoned_watch(BucketId bucket) {
-    const metadata::ListConsumers query{.scope = bucket, .name_prefix = std::string(metadata::kWatchConsumer)};
-    CO_TRY_LET(const auto page, co_await client_.read(query));
-    for (const metadata::ConsumerStatus& watch : page.rows) {
-      if (!watch.consumer.lost && !is_abandoned(watch.oldest_ms)) continue;
-      metadata::ChangeConsumers command{.bucket = bucket};
-      command.consumers.push_back({.action = metadata::ConsumerChange::Action::remove,
-                                   .name = watch.consumer.name,
-                                   .expected = watch.consumer.revision});
-      const auto removed = co_await client_.execute(command);
-      if (!removed && removed.code() != Errc::revision_mismatch) co_return removed.error();
-    }
+    CO_TRY_LET(const auto watch,
+               co_await metadata::find_consumer(client_, bucket, std::string(metadata::kWatchConsumer)));
+    if (!watch || (!watch->consumer.lost && !is_abandoned(watch->oldest_ms))) co_return Unit{};
+    metadata::ChangeConsumers command{.bucket = bucket};
+    command.consumers.push_back({.action = metadata::ConsumerChange::Action::remove,
+                                 .name = watch->consumer.name,
+                                 .expected = watch->consumer.revision});
+    const auto removed = co_await client_.execute(command);
+    if (!removed && removed.code() != Errc::revision_mismatch) co_return removed.error();
     co_return Unit{};
   }
 

@@ -9,6 +9,7 @@
 
 #include "firn/lifecycle/table_advisor.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/tiers.h"
 
 namespace firn::lifecycle {
@@ -186,16 +187,16 @@ class Forecast {
 };
 
 Task<boost::json::object> scan_status(metadata::Client& metadata, BucketId bucket) {
-  const metadata::ListConsumers query{.scope = bucket, .name_prefix = std::string(metadata::kLifecycleConsumer)};
-  CO_TRY_LET(const auto page, co_await metadata.read(query));
+  const std::string name(metadata::kLifecycleConsumer);
+  CO_TRY_LET(const auto found, co_await metadata::find_consumer(metadata, bucket, name));
   CO_TRY_LET(const metadata::BucketUsage usage, co_await metadata.usage(bucket));
   boost::json::object status;
-  if (page.rows.empty()) co_return status;
-  const metadata::Consumer& consumer = page.rows.front().consumer;
+  if (!found) co_return status;
+  const metadata::Consumer& consumer = found->consumer;
   status["running"] = consumer.scanning || consumer.lost;
   status["scanned_versions"] = consumer.scanned_versions;
   status["total_versions"] = count_versions(usage);
-  status["pending_changes"] = page.rows.front().head.sequence - consumer.cursor.sequence;
+  status["pending_changes"] = lag_changes(*found);
   co_return status;
 }
 

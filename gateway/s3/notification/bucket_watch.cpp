@@ -5,6 +5,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/try.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/watch.h"
 
 namespace firn::gateway {
@@ -23,11 +24,7 @@ bool is_stale(const metadata::ConsumerStatus& status) {
 }  // namespace
 
 Task<std::optional<metadata::ConsumerStatus>> BucketWatch::find_consumer() {
-  const metadata::ListConsumers query{.scope = bucket_, .name_prefix = std::string(metadata::kWatchConsumer)};
-  CO_TRY_LET(auto page, co_await client_.read(query));
-  std::optional<metadata::ConsumerStatus> found;
-  if (!page.rows.empty()) found = std::move(page.rows.front());
-  co_return found;
+  return metadata::find_consumer(client_, bucket_, std::string(metadata::kWatchConsumer));
 }
 
 Task<> BucketWatch::start() {
@@ -51,10 +48,10 @@ Task<> BucketWatch::start() {
 
 Task<std::vector<metadata::Change>> BucketWatch::poll() {
   if (std::chrono::steady_clock::now() - marked_at_ >= metadata::kWatchLag) CO_TRY(co_await advance_consumer());
-  const metadata::ReadChanges query{.bucket = bucket_, .after = position_.sequence, .limit = kChangesPerPoll};
-  CO_TRY_LET(metadata::ChangePage page, co_await client_.read(query));
-  if (!page.changes.empty()) position_ = page.changes.back().position;
-  co_return std::move(page.changes);
+  metadata::ChangeReader reader(client_, bucket_, position_);
+  auto changes = co_await reader.next(kChangesPerPoll);
+  position_ = reader.position();
+  co_return changes;
 }
 
 Task<> BucketWatch::advance_consumer() {

@@ -35,7 +35,7 @@ Task<std::vector<Progress>> read_progress(const Request& request, BucketId bucke
   if (stored.configuration.rules.empty()) {
     co_return client_error(Errc::invalid_request, "The bucket has no replication configuration.");
   }
-  CO_TRY_LET(const auto streams, co_await push::list_streams(client, bucket));
+  CO_TRY_LET(const auto streams, co_await metadata::list_consumers(client, bucket, push::kConsumerPrefix));
   const std::string* const wanted = request.query.find("arn");
   std::vector<Progress> all;
   for (const metadata::ConsumerStatus& status : streams) {
@@ -70,8 +70,7 @@ json::object metrics_json(const std::vector<Progress>& all) {
   json::object by_arn;
   std::uint64_t queued = 0, failed = 0;
   for (const Progress& each : all) {
-    const std::uint64_t head = each.status.head.sequence;
-    const std::uint64_t lag = head - std::min(head, each.status.consumer.cursor.sequence);
+    const std::uint64_t lag = lag_changes(each.status);
     queued += lag;
     failed += each.state.failed;
     by_arn[each.arn] = json::object{{"pendingReplicationCount", lag},

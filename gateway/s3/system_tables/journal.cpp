@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/log.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/entry_value.h"
 
 namespace firn::gateway {
@@ -54,10 +55,8 @@ Task<Journal> read_journal(metadata::Client& metadata, BucketId bucket) {
   if (!entry) co_return journal;
   CO_TRY_LET(journal.configuration, metadata::decode_value<JournalConfiguration>(entry->value));
   journal.revision = entry->revision;
-  const metadata::ListConsumers consumers{.scope = bucket, .name_prefix = std::string(kJournalKind), .limit = 1};
-  CO_TRY_LET(auto page, co_await metadata.read(consumers));
-  if (page.rows.empty()) co_return journal;
-  journal.consumer = std::move(page.rows.front());
+  CO_TRY_LET(journal.consumer, co_await metadata::find_consumer(metadata, bucket, std::string(kJournalKind)));
+  if (!journal.consumer) co_return journal;
   if (const std::string& state = journal.consumer->consumer.state; !state.empty()) {
     CO_TRY_LET(journal.progress, metadata::decode_value<JournalProgress>(state));
   }

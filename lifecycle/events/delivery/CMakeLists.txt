@@ -1,8 +1,6 @@
 # Delivers events to webhooks and Kafka. See docs/decisions/0052.
 firn_library(events
   SOURCES
-    dispatcher.cpp
-    dispatcher.h
     forwarder.cpp
     kafka_producer.cpp
     kafka_producer.h

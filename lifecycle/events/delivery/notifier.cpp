@@ -1,35 +1,51 @@
 #include "firn/events/notifier.h"
 
-#include <fmt/format.h>
-
 #include <utility>
 
-#include "dispatcher.h"
 #include "firn/base/wait_on.h"
+#include "firn/changelog/dispatcher.h"
+#include "firn/events/configuration.h"
 #include "firn/events/targets.h"
 #include "firn/jobs/runner.h"
 #include "firn/objects/store.h"
+#include "round.h"
 
 namespace firn::events {
 namespace {
 
-/// An event waits this long for the next poll: at most the first value in a busy group, and the second in an idle one.
-constexpr std::chrono::milliseconds kBusyInterval{50}, kIdleInterval{500};
+/// Adapts events to changelog::Dispatcher.
+struct EventDelivery {
+  using Target = events::Target;
+  using Connection = Sender;
+  using Counters = TargetCounters;
+  using Gauges = LagGauges;
+  using Memory = Unit;
+  static constexpr const metadata::Registry& kRegistry = kTargetRegistry;
+  static constexpr std::string_view kPrefix = kConsumerPrefix;
+  static constexpr std::chrono::seconds kPollTimeout{5};
 
-Task<jobs::Outcome> poll(Dispatcher& dispatcher, jobs::Run& run) {
-  CO_TRY_LET(const std::size_t backlogs, co_await dispatcher.poll(run.group()));
-  if (backlogs == 0) co_return jobs::Outcome{};
-  co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("backlogs to deliver: {}", backlogs)};
-}
+  static auto connect(const boost::asio::any_io_executor& executor, const Target& target) {
+    return make_sender(executor, target);
+  }
+  Task<bool> deliver(const changelog::RoundRequest& request, Sender* sender, Counters& counters, Memory&) const {
+    return deliver_round({client, request.bucket, request.target, sender, counters, region, request.after_failure});
+  }
+  /// The round itself counts the failures of the target.
+  static bool note_failure(Counters&, Errc) { return true; }
+  static bool is_advancing(const metadata::ConsumerStatus&, bool after_failure) { return !after_failure; }
+
+  metadata::Client& client;
+  std::string region;
+};
 
 }  // namespace
 
 struct Notifier::State {
   State(Runtime& given, metadata::Client& metadata, std::string region)
-      : runtime(given), targets(metadata), dispatcher(given.io(0), metadata, std::move(region)) {}
+      : runtime(given), targets(metadata), dispatcher(given.io(0), metadata, {metadata, std::move(region)}) {}
   Runtime& runtime;
   Targets targets;
-  Dispatcher dispatcher;
+  changelog::Dispatcher<EventDelivery> dispatcher;
 };
 
 Notifier::Notifier(Runtime& runtime, objects::Store& store, std::string region)
@@ -37,16 +53,7 @@ Notifier::Notifier(Runtime& runtime, objects::Store& store, std::string region)
 
 Notifier::~Notifier() = default;
 
-void Notifier::start(jobs::Runner& runner) {
-  // A former leader can only cause duplicates, because cursors move by compare-and-swap. So the job needs no fence.
-  runner.add({.name = "events",
-              .scope = jobs::Scope::group_leader,
-              .interval = kIdleInterval,
-              .step = [this](jobs::Run& run) { return poll(state_->dispatcher, run); },
-              .interval_min = kBusyInterval,
-              .retry_max = std::chrono::seconds(2),
-              .fenced = false});
-}
+void Notifier::start(jobs::Runner& runner) { runner.add(state_->dispatcher.job("events")); }
 
 void Notifier::stop() { wait_on(state_->runtime.io(0), state_->dispatcher.stop()); }
 

@@ -117,9 +117,9 @@ Task<bool> deliver_page(const Round& round, const Stream& stream, const Consumer
   if (current.generation > first_generation) {
     CO_TRY_LET(later, co_await stream.rules_after(first_generation));
   }
-  const metadata::ReadChanges query{round.bucket, status.consumer.cursor.sequence, kChangesPerRound};
-  CO_TRY_LET(metadata::ChangePage page, co_await round.metadata.read(query));
-  CO_TRY_LET(std::vector<Step> steps, co_await plan(round, std::move(page.changes), std::move(rules), later));
+  metadata::ChangeReader reader(round.metadata, status.consumer);
+  CO_TRY_LET(std::vector<Change> changes, co_await reader.next(kChangesPerRound));
+  CO_TRY_LET(std::vector<Step> steps, co_await plan(round, std::move(changes), std::move(rules), later));
   const Result<> sent = co_await send_in_waves(round, steps);
 
   metadata::AdvanceConsumer advance{round.bucket, status.consumer};
@@ -139,7 +139,7 @@ Task<bool> deliver_page(const Round& round, const Stream& stream, const Consumer
   if (state.generation != first_generation) CO_TRY(co_await stream.prune(state.generation));
   if (!sent) co_return sent.error();
   if (!has_rules) CO_TRY(co_await stream.remove_if_drained(state.generation));
-  co_return advance.consumer.cursor.sequence < page.head.sequence;
+  co_return advance.consumer.cursor != reader.position() || reader.has_more();
 }
 
 }  // namespace

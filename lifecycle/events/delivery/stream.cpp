@@ -1,6 +1,5 @@
 #include "stream.h"
 
-#include <algorithm>
 #include <string_view>
 
 #include "firn/metadata/entry_value.h"
@@ -29,36 +28,8 @@ Result<StreamState> state_of(const metadata::Consumer& consumer) {
 
 std::string target_of(const metadata::Consumer& consumer) { return consumer.name.substr(kConsumerPrefix.size()); }
 
-std::uint64_t lag_changes(const ConsumerStatus& status) {
-  return status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
-}
-
-std::uint64_t lag_seconds(const ConsumerStatus& status, UnixMs now_ms) {
-  return status.oldest_ms == 0 ? 0 : std::max<UnixMs>(now_ms - status.oldest_ms, 0) / 1000;
-}
-
-Task<std::vector<ConsumerStatus>> list_streams(metadata::Client& metadata, metadata::GroupId group,
-                                               bool only_with_work) {
-  metadata::ListConsumers query{.scope = metadata::group_scope(group),
-                                .name_prefix = std::string(kConsumerPrefix),
-                                .only_with_work = only_with_work};
-  std::vector<ConsumerStatus> all;
-  for (;;) {
-    CO_TRY_LET(const auto page, co_await metadata.read(query));
-    all.insert(all.end(), page.rows.begin(), page.rows.end());
-    if (!page.truncated || page.rows.empty()) co_return all;
-    query.after_bucket = all.back().consumer.bucket;
-    query.after_name = all.back().consumer.name;
-  }
-}
-
 Task<std::optional<ConsumerStatus>> Stream::status() const {
-  const metadata::ListConsumers query{
-      .scope = bucket_, .name_prefix = std::string(kConsumerPrefix) + target_, .limit = 1};
-  CO_TRY_LET(auto page, co_await metadata_.read(query));
-  std::optional<ConsumerStatus> found;
-  if (!page.rows.empty() && page.rows.front().consumer.name == query.name_prefix) found = std::move(page.rows.front());
-  co_return found;
+  return metadata::find_consumer(metadata_, bucket_, std::string(kConsumerPrefix) + target_);
 }
 
 Task<Configuration> Stream::rules(std::uint64_t generation) const {
@@ -82,8 +53,7 @@ Task<> Stream::skip_gap(const ConsumerStatus& status, const StoredConfiguration&
   Configuration rules = current.configuration;
   rules.after_sequence = status.head.sequence;
   metadata::ChangeConsumers command{.bucket = bucket_};
-  command.consumers.push_back(
-      {.action = ConsumerChange::Action::restart, .name = status.consumer.name, .expected = status.consumer.revision});
+  command.consumers.push_back(metadata::restart_at_head(status.consumer));
   // The rules are the first change that the restarted consumer reads.
   command.entries.push_back(current.unchanged());
   command.entries.push_back(put_generation(rules, target_));

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "firn/events/configuration.h"
-#include "firn/metadata/changes.h"
+#include "firn/metadata/consumers.h"
 
 namespace firn::events {
 
@@ -29,12 +29,6 @@ struct Gaps {
 
 Result<StreamState> state_of(const metadata::Consumer& consumer);
 std::string target_of(const metadata::Consumer& consumer);
-std::uint64_t lag_changes(const metadata::ConsumerStatus& status);
-std::uint64_t lag_seconds(const metadata::ConsumerStatus& status, UnixMs now_ms);
-
-/// The consumers of all streams in a metadata group.
-Task<std::vector<metadata::ConsumerStatus>> list_streams(metadata::Client& metadata, metadata::GroupId group,
-                                                         bool only_with_work);
 
 /// The stored rows of one bucket's events for one target: a consumer, its generations of rules, and its gaps.
 /// A change fails with Errc::revision_mismatch if the consumer or the configuration is no longer the given one.

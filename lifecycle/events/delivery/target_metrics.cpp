@@ -24,6 +24,11 @@ LagGauges::LagGauges(const std::string& target, metadata::GroupId group)
       seconds(metrics().gauge("firn_event_lag_seconds", "Age of the oldest change that is not yet processed.",
                               labels_of(target, group))) {}
 
+void LagGauges::set(const changelog::TargetLag& lag) {
+  changes.set(lag.changes);
+  seconds.set(lag.seconds);
+}
+
 LagGauges::~LagGauges() {
   changes.unset();
   seconds.unset();

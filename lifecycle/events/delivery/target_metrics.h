@@ -3,6 +3,7 @@
 #include <string>
 
 #include "firn/base/metrics.h"
+#include "firn/changelog/dispatcher.h"
 #include "firn/metadata/groups.h"
 
 namespace firn::events {
@@ -20,6 +21,7 @@ struct LagGauges {
   ~LagGauges();
   LagGauges(const LagGauges&) = delete;
   LagGauges& operator=(const LagGauges&) = delete;
+  void set(const changelog::TargetLag& lag);
   Gauge& changes;
   Gauge& seconds;
 };

@@ -3,20 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "firn/base/try.h"
-#include "firn/metadata/entry_value.h"
-#include "firn/metadata/replaceable_entries.h"
-#include "firn/metadata/sealed_entries.h"
-#include "firn/metadata/tiers.h"
 #include "firn/outbound/url.h"
 
 namespace firn::tiers {
 namespace {
-
-using metadata::EntryChange;
 
 constexpr std::size_t kNameBytesMax = 63;
 constexpr std::size_t kPrefixBytesMax = 512;
@@ -71,15 +64,6 @@ Result<> check_location(const TierSettings& settings) {
   return {};
 }
 
-Error no_such_tier(std::string_view name) {
-  return client_error(Errc::not_found, fmt::format("There is no tier {}.", name));
-}
-
-Task<metadata::Revision> change(metadata::Client& client, EntryChange one) {
-  one.kind = metadata::kTierKind;
-  return metadata::change_sealed(client, std::move(one));
-}
-
 }  // namespace
 
 Result<TierSettings> normalize(std::string_view name, TierSettings settings) {
@@ -105,56 +89,13 @@ Result<TierSettings> normalize(std::string_view name, TierSettings settings) {
   return settings;
 }
 
-Task<metadata::Entry> read_entry(metadata::Client& client, std::string name) {
-  if (!is_class_name(name)) co_return no_such_tier(name);
-  const metadata::GetEntry query{metadata::kClusterScope, std::string(metadata::kTierKind), name};
-  CO_TRY_LET(std::optional<metadata::Entry> entry, co_await metadata::read_replaceable(client, query));
-  if (!entry) co_return no_such_tier(name);
-  co_return *std::move(entry);
-}
-
-Task<std::vector<metadata::Entry>> read_entries(metadata::Client& client) {
-  std::vector<metadata::Entry> entries;
-  metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(metadata::kTierKind)};
-  for (;;) {
-    CO_TRY_LET(const auto page, co_await metadata::read_replaceable(client, query));
-    entries.insert(entries.end(), page.rows.begin(), page.rows.end());
-    if (!page.truncated) co_return entries;
-    query.start_after = page.rows.back().key;
-  }
-}
-
 Result<Tier> decode(const metadata::Entry& entry) {
-  if (entry.value.empty()) {
-    Error failure = metadata::missing_master_key("tier", entry, "firn tier add " + entry.key + " --replace");
-    failure.code = Errc::tier_unavailable;
-    failure.message.clear();  // Readers of objects receive this error.
-    return failure;
+  auto record = kTierRegistry.decode<TierRecord>(entry);
+  if (record && (record->checksum > UploadChecksum::crc32c || !normalize(entry.key, record->settings))) {
+    record = kTierRegistry.unreadable(entry.key);
   }
-  auto record = metadata::decode_value<TierRecord>(entry.value);
-  if (!record || record->checksum > UploadChecksum::crc32c || !normalize(entry.key, record->settings)) {
-    return error(Errc::tier_unavailable, fmt::format("This version cannot read the settings of tier {}.", entry.key));
-  }
+  if (!record) return error(Errc::tier_unavailable, record.error().detail);
   return Tier{entry.key, *std::move(record)};
-}
-
-Task<> write_entry(metadata::Client& client, const Tier& tier, metadata::Revision expected) {
-  const EntryChange put{.action = EntryChange::Action::put,
-                        .key = tier.name,
-                        .value = metadata::encode_value(tier.record),
-                        .expected = expected};
-  const auto written = co_await change(client, put);
-  if (written.code() == Errc::revision_mismatch) {
-    co_return client_error(Errc::already_exists, fmt::format("Tier {} was changed meanwhile.", tier.name));
-  }
-  if (!written) co_return written.error();
-  co_return Unit{};
-}
-
-Task<> erase_entry(metadata::Client& client, std::string name) {
-  const EntryChange removal{.action = EntryChange::Action::remove, .key = name};
-  CO_TRY(co_await change(client, removal));
-  co_return Unit{};
 }
 
 }  // namespace firn::tiers

@@ -3,16 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
-#include <boost/asio/post.hpp>
 #include <charconv>
-#include <map>
 #include <utility>
 
 #include "firn/base/log.h"
 #include "firn/base/runtime.h"
 #include "firn/base/trace.h"
 #include "firn/base/try.h"
+#include "firn/outbound/session_cache.h"
 #include "object_upload.h"
 #include "probe.h"
 #include "reader.h"
@@ -67,46 +65,28 @@ std::optional<OwnerMark> parse_mark(std::string_view name) {
 }  // namespace
 
 struct RemoteTiers::State {
-  struct Cached {
-    metadata::Revision revision = metadata::kAbsent;
-    std::shared_ptr<Session> session;
-  };
-  struct PerThread {
-    std::map<std::string, Cached> by_name;
-    std::vector<std::weak_ptr<Session>> all;  ///< Includes those that only a call under way holds.
-  };
-
   State(Runtime& given_runtime, metadata::Client& given_metadata)
-      : runtime(given_runtime), metadata(given_metadata), threads(runtime.io_threads()) {}
-
-  PerThread& own() { return threads.at(Runtime::current()); }
+      : runtime(given_runtime), metadata(given_metadata), sessions(runtime) {}
 
   std::shared_ptr<Session> new_session(Tier tier) {
-    auto created = std::make_shared<Session>(runtime.io(Runtime::current()).get_executor(), std::move(tier));
-    if (stopped) created->close();
-    std::erase_if(own().all, [](const auto& each) { return each.expired(); });
-    own().all.push_back(created);
-    return created;
+    return sessions.create(runtime.io(Runtime::current()).get_executor(), std::move(tier));
   }
 
   /// Reads the entry for every call, so that a change on any node applies at once.
   Task<std::shared_ptr<Session>> session(std::string name) {
-    const auto entry = co_await read_entry(metadata, name);
-    if (entry.code() == Errc::not_found) own().by_name.erase(name);
+    const auto entry = co_await kTierRegistry.read(metadata, name);
+    if (entry.code() == Errc::not_found) sessions.forget(name);
     if (!entry) co_return entry.error();
-    Cached& cached = own().by_name[name];
-    if (cached.revision < entry->revision) {
-      CO_TRY_LET(Tier tier, decode(*entry));
-      cached = {entry->revision, new_session(std::move(tier))};
-    }
-    co_return cached.session;
+    co_return sessions.find_or_open(name, entry->revision, [&]() -> Result<std::shared_ptr<Session>> {
+      TRY_LET(Tier tier, decode(*entry));
+      return new_session(std::move(tier));
+    });
   }
 
   Runtime& runtime;
   metadata::Client& metadata;
-  std::vector<PerThread> threads;
+  outbound::SessionCache<Session> sessions;
   DamageLog damage;
-  std::atomic<bool> stopped = false;
 };
 
 RemoteTiers::RemoteTiers(Runtime& runtime, metadata::Client& metadata)
@@ -114,26 +94,17 @@ RemoteTiers::RemoteTiers(Runtime& runtime, metadata::Client& metadata)
 
 RemoteTiers::~RemoteTiers() = default;
 
-void RemoteTiers::stop() {
-  state_->stopped = true;
-  for (std::size_t i = 0; i < state_->threads.size(); ++i) {
-    boost::asio::post(state_->runtime.io(i), [this] {
-      for (const auto& each : state_->own().all) {
-        if (const auto session = each.lock()) session->close();
-      }
-    });
-  }
-}
+void RemoteTiers::stop() { state_->sessions.stop(); }
 
 Task<std::vector<std::string>> RemoteTiers::names() {
-  CO_TRY_LET(const auto entries, co_await read_entries(state_->metadata));
+  CO_TRY_LET(const auto entries, co_await kTierRegistry.list(state_->metadata));
   std::vector<std::string> all;
   for (const metadata::Entry& entry : entries) all.push_back(entry.key);
   co_return all;
 }
 
 Task<std::vector<Tier>> RemoteTiers::tiers() {
-  CO_TRY_LET(const auto entries, co_await read_entries(state_->metadata));
+  CO_TRY_LET(const auto entries, co_await kTierRegistry.list(state_->metadata));
   std::vector<Tier> all;
   for (const metadata::Entry& entry : entries) {
     CO_TRY_LET(Tier tier, public_tier(entry));
@@ -143,23 +114,18 @@ Task<std::vector<Tier>> RemoteTiers::tiers() {
 }
 
 Task<Tier> RemoteTiers::find(const std::string& tier) {
-  CO_TRY_LET(const metadata::Entry entry, co_await read_entry(state_->metadata, tier));
+  CO_TRY_LET(const metadata::Entry entry, co_await kTierRegistry.read(state_->metadata, tier));
   co_return public_tier(entry);
 }
 
 Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& settings, bool replace,
                             std::function<Task<>()> admit) {
   CO_TRY_LET(const TierSettings normal, normalize(tier, settings));
-  const auto entry = co_await read_entry(state_->metadata, tier);
-  if (!entry && entry.code() != Errc::not_found) co_return entry.error();
-  if (entry && !replace) {
-    co_return client_error(Errc::already_exists,
-                           fmt::format("Tier {} exists. Use --replace to change its credentials.", tier));
-  }
-  const bool is_unreadable = entry && entry->value.empty();
+  CO_TRY_LET(const metadata::Entry entry, co_await kTierRegistry.prepare_write(state_->metadata, tier, replace));
+  const bool exists = entry.revision != metadata::kAbsent;
   Tier added{.name = tier};
-  if (entry && !is_unreadable) {
-    CO_TRY_LET(added, decode(*entry));
+  if (!entry.value.empty()) {
+    CO_TRY_LET(added, decode(entry));
     CO_TRY(check_replaceable(added, normal));
   } else {
     CO_TRY_LET(const metadata::MapRecord map, co_await state_->metadata.cluster_map());
@@ -167,16 +133,15 @@ Task<Tier> RemoteTiers::add(const std::string& tier, const TierSettings& setting
     added.record.added_ms = system_clock_source().now_unix_ms();
   }
   // Also if the former location cannot be read.
-  const bool relocates = entry && added.record.settings.url != normal.url;
+  const bool relocates = exists && added.record.settings.url != normal.url;
   added.record.settings = normal;
   const auto session = state_->new_session(added);
   CO_TRY_LET(added.record.checksum, co_await probe(*session, state_->metadata, std::nullopt));
   if (relocates) CO_TRY(co_await check_has_objects(*session, state_->metadata));
   // Also for an existing tier, which an interrupted removal may have closed.
   CO_TRY(co_await admit());
-  const metadata::Revision expected = entry ? entry->revision : metadata::kAbsent;
-  CO_TRY(co_await write_entry(state_->metadata, added, expected));
-  log::info("{} tier {} at {}/{}/{}", entry ? "changed" : "added", tier, normal.url, normal.bucket, normal.prefix);
+  CO_TRY(co_await kTierRegistry.write(state_->metadata, entry, metadata::encode_value(added.record)));
+  log::info("{} tier {} at {}/{}/{}", exists ? "changed" : "added", tier, normal.url, normal.bucket, normal.prefix);
   if (relocates) CO_TRY(co_await finish_relocation(*session, state_->metadata));
   co_return without_credentials(std::move(added));
 }
@@ -188,8 +153,8 @@ Task<Tier> RemoteTiers::check(const std::string& tier) {
 }
 
 Task<> RemoteTiers::erase(const std::string& tier) {
-  CO_TRY(co_await erase_entry(state_->metadata, tier));
-  state_->own().by_name.erase(tier);
+  CO_TRY(co_await kTierRegistry.remove(state_->metadata, tier));
+  state_->sessions.forget(tier);
   log::info("removed tier {}", tier);
   co_return Unit{};
 }

@@ -34,7 +34,6 @@ class Destination {
   /// The target's URL must be valid.
   Destination(const boost::asio::any_io_executor& executor, Target target, std::chrono::seconds stall_timeout);
 
-  const Target& target() const { return target_; }
   outbound::S3Client& s3() { return s3_; }
 
   /// Adds the checksums of the body.

@@ -50,17 +50,17 @@ class Round {
       : link_(link), metadata_(link.store.metadata()), target_(target), memory_(memory) {}
 
   Task<bool> run() {
-    CO_TRY_LET(const auto consumer, co_await read_consumer(metadata_, link_.bucket, target_));
-    if (!consumer) co_return false;
+    CO_TRY_LET(const auto status, co_await metadata::find_consumer(metadata_, link_.bucket, consumer_name(target_)));
+    if (!status) co_return false;
     CO_TRY_LET(stored_, co_await read_configuration(metadata_, link_.bucket));
-    if (consumer->lost) {
+    if (status->consumer.lost) {
       log::warn("replication of bucket {} to {} fell behind the change log; scanning", configuration().bucket, target_);
-      CO_TRY(co_await restart_consumer(metadata_, *consumer));
+      CO_TRY(co_await metadata::restart_with_scan(metadata_, status->consumer));
       co_return true;
     }
-    CO_TRY_LET(stream_, open_stream(*consumer, configuration()));
+    CO_TRY_LET(stream_, open_stream(status->consumer, configuration()));
     CO_TRY(co_await load_failures());
-    if (stream_.unsaved || consumer->revision != memory_.consumer_revision) memory_.delivered.clear();
+    if (stream_.unsaved || status->consumer.revision != memory_.consumer_revision) memory_.delivered.clear();
     if (stream_.unsaved) CO_TRY(co_await save(stream_));
 
     const Result<bool> more = co_await work();
@@ -265,13 +265,13 @@ class Round {
 
   Task<bool> follow_log() {
     metadata::Position end = stream_.consumer.cursor;
-    const metadata::ReadChanges query{link_.bucket, end.sequence, kPageRows};
-    CO_TRY_LET(const metadata::ChangePage page, co_await metadata_.read(query));
-    if (page.changes.empty()) co_return false;
+    metadata::ChangeReader reader(metadata_, stream_.consumer);
+    CO_TRY_LET(const std::vector<Change> changes, co_await reader.next(kPageRows));
+    if (changes.empty()) co_return false;
     // A change that follows new rules must not be judged by the old ones.
     CO_TRY_LET(const StoredConfiguration latest, co_await read_configuration(metadata_, link_.bucket));
     if (latest.revision != stored_.revision) co_return true;
-    for (const Change& change : page.changes) {
+    for (const Change& change : changes) {
       const std::size_t planned = items_.size();
       if (!memory_.delivered.contains(change.position.sequence)) CO_TRY(co_await plan(change));
       if (items_.size() > planned) {
@@ -291,7 +291,7 @@ class Round {
     }
     memory_.delivered.erase(memory_.delivered.begin(), memory_.delivered.upper_bound(stream_.consumer.cursor.sequence));
     if (!done) co_return done.error();
-    co_return end != page.head;
+    co_return reader.has_more();
   }
 
   /// Selects the version of each key that was current at `since`. Returns where the next page begins.

@@ -1,6 +1,4 @@
 #include "firn/push/targets.h"
-#include "firn/metadata/replaceable_entries.h"
-#include "firn/metadata/sealed_entries.h"
 
 #include <fmt/format.h>
 
@@ -13,7 +11,6 @@
 #include <utility>
 
 #include "destination.h"
-#include "firn/base/clock.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
@@ -25,11 +22,8 @@ namespace firn::push {
 namespace {
 
 using metadata::ConsumerStatus;
-using metadata::EntryChange;
 using outbound::Response;
 
-/// Bounds the memory and the connections of a node.
-constexpr std::size_t kTargetsMax = 32;
 constexpr std::size_t kNameBytesMax = 63;
 constexpr std::size_t kPemBytesMax = 64 << 10;
 constexpr std::uint64_t kBandwidthMin = 16 << 10;
@@ -38,7 +32,6 @@ constexpr std::chrono::seconds kProbeTimeout{10};
 
 Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 Error rejected(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
-Error unknown(const std::string& name) { return rejected("there is no replication target " + name); }
 
 bool is_name(std::string_view text, std::string_view punctuation) {
   const std::string letters =
@@ -115,17 +108,6 @@ Task<Targets::Added> probe(metadata::Client& metadata, Target target) {
   co_return added;
 }
 
-Task<> change_target(metadata::Client& metadata, EntryChange change) {
-  change.kind = kTargetKind;
-  CO_TRY(co_await metadata::change_sealed(metadata, std::move(change)));
-  co_return Unit{};
-}
-
-Task<metadata::Page<metadata::Entry>> list_target_entries(metadata::Client& metadata) {
-  const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  return metadata::read_replaceable(metadata, query);
-}
-
 struct NamedStream {
   std::string bucket;
   ConsumerStatus status;
@@ -134,16 +116,13 @@ struct NamedStream {
 /// By target, in the order of the buckets' names.
 Task<std::map<std::string, std::vector<NamedStream>>> all_streams(metadata::Client& metadata) {
   std::map<std::string, std::vector<NamedStream>> all;
-  for (metadata::GroupId group; group.value < metadata.groups(); ++group.value) {
-    CO_TRY_LET(const auto streams, co_await list_streams(metadata, metadata::group_scope(group)));
-    for (const ConsumerStatus& status : streams) {
-      const auto stored = co_await read_configuration(metadata, status.consumer.bucket);
-      if (stored.code() == Errc::no_such_bucket) continue;
-      if (!stored) co_return stored.error();
-      const std::string target = target_of(status.consumer);
-      if (stored->configuration.generation_of(target) != 0)
-        all[target].push_back({stored->configuration.bucket, status});
-    }
+  CO_TRY_LET(const auto streams, co_await metadata::list_all_consumers(metadata, kConsumerPrefix));
+  for (const ConsumerStatus& status : streams) {
+    const auto stored = co_await read_configuration(metadata, status.consumer.bucket);
+    if (stored.code() == Errc::no_such_bucket) continue;
+    if (!stored) co_return stored.error();
+    const std::string target = target_of(status.consumer);
+    if (stored->configuration.generation_of(target) != 0) all[target].push_back({stored->configuration.bucket, status});
   }
   for (auto& named : all) std::ranges::sort(named.second, {}, &NamedStream::bucket);
   co_return all;
@@ -166,59 +145,40 @@ Task<BucketStatus> bucket_status(metadata::Client& metadata, const NamedStream& 
 
 }  // namespace
 
-std::uint64_t lag_changes(const ConsumerStatus& status) {
-  return status.head.sequence - std::min(status.head.sequence, status.consumer.cursor.sequence);
-}
-
-std::uint64_t lag_seconds(const ConsumerStatus& status) {
-  if (status.oldest_ms == 0) return 0;
-  return std::max<UnixMs>(system_clock_source().now_unix_ms() - status.oldest_ms, 0) / 1000;
-}
-
 Task<Targets::Added> Targets::add(std::string name, Target target, bool replace) {
   CO_TRY(normalize(name, target));
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await metadata_.read(query));
   if (level < 2) co_return Errc::feature_level_required;
-  CO_TRY_LET(const auto existing, co_await list_target_entries(metadata_));
-  EntryChange change{.action = EntryChange::Action::put, .key = name};
-  if (const auto old = std::ranges::find(existing.rows, name, &metadata::Entry::key); old == existing.rows.end()) {
-    if (existing.rows.size() >= kTargetsMax)
-      co_return rejected(fmt::format("there cannot be more than {} targets", kTargetsMax));
-    change.expected = metadata::kAbsent;
-  } else if (!replace) {
-    co_return rejected("replication target " + name + " exists already; use --replace to change it");
-  } else if (!old->value.empty()) {
-    CO_TRY_LET(const Target former, metadata::decode_value<Target>(old->value));
+  CO_TRY_LET(const metadata::Entry entry, co_await kTargetRegistry.prepare_write(metadata_, name, replace));
+  if (!entry.value.empty()) {
+    CO_TRY_LET(const Target former, kTargetRegistry.decode<Target>(entry));
     if (former.bucket != target.bucket) {
       co_return rejected("the bucket of a target cannot change, because it is part of the ARN");
     }
   }
   const Result<Added> added = co_await probe(metadata_, std::move(target));
   if (!added) co_return rejected("the target failed the check: " + added.error().detail);
-  change.value = metadata::encode_value(added->target);
-  CO_TRY(co_await change_target(metadata_, std::move(change)));
+  CO_TRY(co_await kTargetRegistry.write(metadata_, entry, metadata::encode_value(added->target)));
   log::info("stored replication target {}", name);
   co_return added;
 }
 
 Task<> Targets::remove(std::string name) {
-  CO_TRY_LET(const auto existing, co_await list_target_entries(metadata_));
-  if (std::ranges::find(existing.rows, name, &metadata::Entry::key) == existing.rows.end()) co_return unknown(name);
+  CO_TRY(co_await kTargetRegistry.read(metadata_, name));
   CO_TRY_LET(auto streams, co_await all_streams(metadata_));
   if (!streams[name].empty()) {
     co_return rejected(fmt::format("bucket {} replicates to {}; change its replication configuration first",
                                    streams[name].front().bucket, name));
   }
-  const EntryChange change{.action = EntryChange::Action::remove, .key = name};
-  CO_TRY(co_await change_target(metadata_, change));
+  CO_TRY(co_await kTargetRegistry.remove(metadata_, name));
   log::info("removed replication target {}", name);
   co_return Unit{};
 }
 
 Task<std::vector<std::string>> Targets::resync(std::string name, std::string bucket) {
   CO_TRY_LET(const TargetsByName existing, co_await read_targets(metadata_));
-  if (!existing.contains(name)) co_return unknown(name);
+  if (!existing.contains(name)) co_return kTargetRegistry.not_found(name);
   CO_TRY_LET(auto streams, co_await all_streams(metadata_));
   std::vector<std::string> buckets;
   for (const NamedStream& stream : streams[name]) {

@@ -1,5 +1,4 @@
 #include "firn/push/configuration.h"
-#include "firn/metadata/replaceable_entries.h"
 
 #include <algorithm>
 #include <array>
@@ -160,19 +159,7 @@ Task<std::string> read_identity(metadata::Client& metadata, BucketId bucket, con
   co_return to_string(bound ? bound->binding.uuid : configuration.id);
 }
 
-Task<TargetsByName> read_targets(metadata::Client& metadata) {
-  const metadata::ListEntries query{.scope = metadata::kClusterScope, .kind = std::string(kTargetKind)};
-  CO_TRY_LET(const auto page, co_await metadata::read_replaceable(metadata, query));
-  TargetsByName targets;
-  for (const metadata::Entry& entry : page.rows) {
-    if (entry.value.empty()) {
-      const std::string remedy = "firn replication-target add " + entry.key + " --replace";
-      co_return metadata::missing_master_key("replication target", entry, remedy);
-    }
-    CO_TRY_LET(targets[entry.key], metadata::decode_value<Target>(entry.value));
-  }
-  co_return targets;
-}
+Task<TargetsByName> read_targets(metadata::Client& metadata) { return kTargetRegistry.read_all<Target>(metadata); }
 
 Result<> resolve_targets(Configuration& configuration, const TargetsByName& targets) {
   // Older MinIO clients name the target in the role.

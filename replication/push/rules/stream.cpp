@@ -17,14 +17,14 @@ using metadata::ConsumerStatus;
 constexpr int kAttemptsMax = 20;
 
 Task<> refresh_once(metadata::Client& metadata, BucketId bucket, const std::string& target, bool resync) {
-  CO_TRY_LET(const auto consumer, co_await read_consumer(metadata, bucket, target));
-  if (!consumer) co_return Unit{};
-  if (consumer->lost) {
-    CO_TRY(co_await restart_consumer(metadata, *consumer));
+  CO_TRY_LET(const auto status, co_await metadata::find_consumer(metadata, bucket, consumer_name(target)));
+  if (!status) co_return Unit{};
+  if (status->consumer.lost) {
+    CO_TRY(co_await metadata::restart_with_scan(metadata, status->consumer));
     co_return Errc::revision_mismatch;
   }
   CO_TRY_LET(const StoredConfiguration stored, co_await read_configuration(metadata, bucket));
-  CO_TRY_LET(Stream stream, open_stream(*consumer, stored.configuration));
+  CO_TRY_LET(Stream stream, open_stream(status->consumer, stored.configuration));
   if (resync) {
     stream.state.everything = true;
     stream.begin_scan();
@@ -114,40 +114,6 @@ Task<> save_stream(metadata::Client& metadata, Stream& stream) {
   co_return Unit{};
 }
 
-Task<std::vector<ConsumerStatus>> list_streams(metadata::Client& metadata, BucketId scope, bool only_with_work) {
-  metadata::ListConsumers query{
-      .scope = scope, .name_prefix = std::string(kConsumerPrefix), .only_with_work = only_with_work};
-  std::vector<ConsumerStatus> all;
-  for (;;) {
-    CO_TRY_LET(const auto page, co_await metadata.read(query));
-    all.insert(all.end(), page.rows.begin(), page.rows.end());
-    if (!page.truncated || page.rows.empty()) co_return all;
-    query.after_bucket = all.back().consumer.bucket;
-    query.after_name = all.back().consumer.name;
-  }
-}
-
-Task<std::optional<Consumer>> read_consumer(metadata::Client& metadata, BucketId bucket, std::string target) {
-  const metadata::ListConsumers query{.scope = bucket, .name_prefix = consumer_name(target), .limit = 1};
-  CO_TRY_LET(auto page, co_await metadata.read(query));
-  std::optional<Consumer> found;
-  if (!page.rows.empty() && page.rows.front().consumer.name == query.name_prefix) {
-    found = std::move(page.rows.front().consumer);
-  }
-  co_return found;
-}
-
-Task<> restart_consumer(metadata::Client& metadata, Consumer lost) {
-  metadata::ChangeConsumers command{.bucket = lost.bucket};
-  command.consumers.push_back({.action = metadata::ConsumerChange::Action::restart,
-                               .name = lost.name,
-                               .scan = true,
-                               .holds_bytes = true,
-                               .expected = lost.revision});
-  CO_TRY(co_await metadata.execute(command));
-  co_return Unit{};
-}
-
 Task<> refresh_stream(metadata::Client& metadata, BucketId bucket, std::string target, bool resync) {
   const auto attempt = [&] { return refresh_once(metadata, bucket, target, resync); };
   co_return co_await retry_on_conflict<Errc::consumer_lost>(kAttemptsMax, attempt);
@@ -162,7 +128,7 @@ Task<Status> read_status(metadata::Client& metadata, BucketId bucket, const Conf
     if (rule == nullptr || !selects(*rule, version)) continue;
     if (version.attributes.encryption.mode == metadata::EncryptionMode::sse_c) co_return Status::failed;
     if (!streams) {
-      CO_TRY_LET(streams, co_await list_streams(metadata, bucket));
+      CO_TRY_LET(streams, co_await metadata::list_consumers(metadata, bucket, kConsumerPrefix));
     }
     const std::string name = consumer_name(target.name);
     const auto found = std::ranges::find_if(*streams, [&name](const auto& each) { return each.consumer.name == name; });

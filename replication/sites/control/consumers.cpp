@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "control/local_buckets.h"
+#include "firn/metadata/consumers.h"
 #include "firn/metadata/replay.h"
 
 namespace firn::replication {
@@ -19,19 +20,11 @@ using Action = metadata::ConsumerChange::Action;
 using RelationKind = metadata::Relation::Kind;
 using ConsumersByBucket = std::unordered_map<BucketId, std::vector<Consumer>>;
 
-Task<ConsumersByBucket> list_consumers(metadata::Client& client, metadata::GroupId group) {
+Task<ConsumersByBucket> list_peer_consumers(metadata::Client& client, metadata::GroupId group) {
   ConsumersByBucket consumers;
-  metadata::ListConsumers query{.scope = metadata::group_scope(group),
-                                .name_prefix = std::string(metadata::kPeerConsumerPrefix)};
-  for (bool more = true; more;) {
-    CO_TRY_LET(auto page, co_await client.read(query));
-    more = page.truncated;
-    for (metadata::ConsumerStatus& row : page.rows) {
-      query.after_bucket = row.consumer.bucket;
-      query.after_name = row.consumer.name;
-      consumers[query.after_bucket].push_back(std::move(row.consumer));
-    }
-  }
+  const BucketId scope = metadata::group_scope(group);
+  CO_TRY_LET(const auto rows, co_await metadata::list_consumers(client, scope, metadata::kPeerConsumerPrefix));
+  for (const metadata::ConsumerStatus& row : rows) consumers[row.consumer.bucket].push_back(row.consumer);
   co_return consumers;
 }
 
@@ -92,8 +85,7 @@ struct Plan {
     const std::optional<Position> target = needless_through(own, *theirs);
     if (!target) return;
     if (consumer.lost) {
-      command.consumers.push_back(
-          {.action = Action::restart, .name = consumer.name, .holds_bytes = true, .expected = consumer.revision});
+      command.consumers.push_back(metadata::restart_at_head(consumer));
       return;
     }
     const bool scanning = theirs->binding.sync.has_value();
@@ -107,7 +99,7 @@ struct Plan {
 
 Task<> keep_consumers(const Services& services, const Membership& membership, const Views& views,
                       metadata::GroupId group, const std::vector<BoundBucket>& buckets) {
-  CO_TRY_LET(ConsumersByBucket consumers, co_await list_consumers(services.metadata, group));
+  CO_TRY_LET(ConsumersByBucket consumers, co_await list_peer_consumers(services.metadata, group));
   Plan plan{services.metadata, membership, views, {}};
   for (const BoundBucket& own : buckets) {
     if (!is_shadow(own) && !own.binding.sync) plan.visit(own, std::move(consumers[own.binding.bucket]));

@@ -11,6 +11,7 @@
 #include "feed/bucket_keys.h"
 #include "feed/served_bucket.h"
 #include "firn/base/sleep.h"
+#include "firn/metadata/consumers.h"
 #include "firn/replication/calls.h"
 #include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
@@ -287,10 +288,9 @@ Task<BoundBucket> open_bucket(const Services& services, const Caller& caller, co
 
 Task<bool> keeps_changes_after(const Services& services, const Caller& caller, BucketId bucket,
                                std::uint64_t sequence) {
-  const metadata::ListConsumers query{.scope = bucket, .name_prefix = consumer_of(caller), .limit = 1};
-  CO_TRY_LET(const auto page, co_await services.metadata.read(query));
-  if (page.rows.empty()) co_return false;
-  const metadata::Consumer& consumer = page.rows.front().consumer;
+  CO_TRY_LET(const auto status, co_await metadata::find_consumer(services.metadata, bucket, consumer_of(caller)));
+  if (!status) co_return false;
+  const metadata::Consumer& consumer = status->consumer;
   co_return consumer.holds_bytes && !consumer.lost && consumer.cursor.sequence <= sequence;
 }
 

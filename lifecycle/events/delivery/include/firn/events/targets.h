@@ -27,7 +27,7 @@ struct TargetStatus {
   std::vector<BucketStatus> buckets;
 };
 
-/// Administers the event targets. Errors that the administrator can fix are Errc::invalid_argument or invalid_request.
+/// Administers the event targets. Errors that the administrator can fix have a message.
 ///
 /// Threads: any io thread. All state is in the metadata.
 class Targets {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "firn/base/result.h"
-#include "firn/metadata/entries.h"
+#include "firn/metadata/registry.h"
 
 namespace firn::events {
 
@@ -32,6 +32,9 @@ struct Target {
   friend bool operator==(const Target&, const Target&) = default;
 };
 inline constexpr std::string_view kTargetKind = "event-target";
+/// The limit bounds the memory, the connections and the threads of a node.
+inline constexpr metadata::Registry kTargetRegistry{kTargetKind, "event target", "firn event-target add {} --replace",
+                                                    32};
 
 /// "webhook" or "kafka".
 std::string_view type_name(Target::Type type);

@@ -49,7 +49,4 @@ class Targets {
   metadata::Client& metadata_;
 };
 
-std::uint64_t lag_changes(const metadata::ConsumerStatus& status);
-std::uint64_t lag_seconds(const metadata::ConsumerStatus& status);
-
 }  // namespace firn::push

@@ -1,12 +1,11 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "firn/metadata/changes.h"
+#include "firn/metadata/consumers.h"
 #include "firn/push/configuration.h"
 
 /// A stream is the replication of one bucket to one target. Its progress is a consumer of the bucket's change log.
@@ -80,13 +79,6 @@ struct Stream {
 Result<Stream> open_stream(metadata::Consumer consumer, const Configuration& configuration);
 /// Errc::revision_mismatch or consumer_lost if the consumer has changed since it was read.
 Task<> save_stream(metadata::Client& metadata, Stream& stream);
-
-/// The streams of a bucket, or of a `group_scope`.
-Task<std::vector<metadata::ConsumerStatus>> list_streams(metadata::Client& metadata, BucketId scope,
-                                                         bool only_with_work = false);
-Task<std::optional<metadata::Consumer>> read_consumer(metadata::Client& metadata, BucketId bucket, std::string target);
-/// Moves a lost consumer to the head of the log. The next `open_stream` begins a scan.
-Task<> restart_consumer(metadata::Client& metadata, metadata::Consumer lost);
 
 /// Opens and saves the stream, if it exists. `resync` begins a scan of all objects that match the rules.
 Task<> refresh_stream(metadata::Client& metadata, BucketId bucket, std::string target, bool resync);

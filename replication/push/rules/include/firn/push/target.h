@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/metadata/registry.h"
 #include "firn/outbound/s3_options.h"
 
 namespace firn::push {
@@ -23,6 +24,9 @@ struct Target {
   friend bool operator==(const Target&, const Target&) = default;
 };
 inline constexpr std::string_view kTargetKind = "replication-target";
+/// The limit bounds the memory and the connections of a node.
+inline constexpr metadata::Registry kTargetRegistry{kTargetKind, "replication target",
+                                                    "firn replication-target add {} --replace", 32};
 
 inline std::string format_arn(const std::string& name, const Target& target) {
   return "arn:firn:replication::" + name + ":" + target.bucket;
