@@ -65,7 +65,7 @@ def test_help_opens_the_manual_at_its_section_for_any_user(console_server, open_
 
 def test_each_page_for_users_is_shown_with_its_sections_and_examples(console_server, open_console):
     page = open_console(console_server, "/manual")
-    names = [str(path.relative_to(DOCS)) for folder in ("", "tables", "operations")
+    names = [str(path.relative_to(DOCS)) for folder in ("", "guides", "tables", "operations")
              for path in (DOCS / folder).glob("*.md")]
     assert len(names) > 30
     for name in names:
