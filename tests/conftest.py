@@ -16,6 +16,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 from harness import seccomp  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
+from harness.invariants import WATCH  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
 from harness.server import FirnServer, find_binary  # noqa: E402
 
@@ -126,6 +127,14 @@ def pytest_runtest_makereport(item, call):
     report.sections.append(("seed", f"--seed {item.config.seed}"))
     for server in getattr(item, "servers", []) + getattr(item.session, "servers", []):
         report.sections.append((f"log of {server.log_path}", server.log_tail()))
+
+
+@pytest.fixture(autouse=True)
+def invariants_hold():
+    """A violation stops only one request or job, so a retry could hide it from the test."""
+    yield
+    if violations := WATCH.take_violations():
+        pytest.fail("\n".join(violations[:10]), pytrace=False)
 
 
 @pytest.fixture

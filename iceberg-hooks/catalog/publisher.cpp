@@ -4,11 +4,15 @@
 #include <array>
 #include <set>
 
+#include "firn/base/ascii.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/try.h"
 #include "firn/gateway/bucket_access.h"
 #include "firn/gateway/system_tables.h"
 #include "firn/iceberg/compression.h"
+#include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pins.h"
 #include "firn/iceberg/s3_path.h"
@@ -77,6 +81,11 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
   metadata::TableChange change{.id = plan.row ? plan.row->id : random_uuid(), .kind = plan.kind, .name = plan.name};
   if (plan.row) change.expected_version = plan.row->version;
   if (!plan.after) co_return change;
+  if (plan.before && plan.before->table && plan.after->table) {
+    CO_TRY(check_successor(*plan.before->table, *plan.after->table));
+    // A job has all rights, so it could claim any location.
+    CO_TRY(FIRN_INVARIANT(!caller_.is_own_job() || plan.after->location() == plan.before->location()));
+  }
   CO_TRY(co_await protect_system_table(plan));
 
   const std::string& warehouse = caller_.warehouse.name;
@@ -258,6 +267,21 @@ Task<> Publisher::remove(const std::vector<std::string>& keys) {
               to_string(removed.error().code));
   }
   co_return Unit{};
+}
+
+Result<> check_successor(const TableMetadata& before, const TableMetadata& after) {
+  TRY(FIRN_INVARIANT(before.uuid().empty() || equal_ignoring_case(before.uuid(), after.uuid())));
+  // A number that is used twice applies deletes to the wrong rows, or gives two rows one id.
+  const auto falls = [&](std::string_view counter) {
+    return optional_number(after.json(), counter) < optional_number(before.json(), counter);
+  };
+  TRY(FIRN_INVARIANT(before.format_version() < 2 || !falls("last-sequence-number")));
+  TRY(FIRN_INVARIANT(before.format_version() < 3 || !falls("next-row-id")));
+  // Only the files of the snapshots after the earlier ones get pins.
+  const HistoryList &earlier = before.history().snapshots, &all = after.history().snapshots;
+  if (!after.extends_snapshots() || earlier.empty()) return Unit{};
+  return FIRN_INVARIANT(all.size() >= earlier.size() &&
+                        all[earlier.size() - 1].snapshot_id() == earlier.back().snapshot_id());
 }
 
 }  // namespace firn::iceberg

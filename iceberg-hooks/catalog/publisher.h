@@ -73,4 +73,7 @@ class Publisher {
   bool maybe_applied_ = false;
 };
 
+/// The invariants of a commit that turns `before` into `after`. Errc::internal if one is violated.
+Result<> check_successor(const TableMetadata& before, const TableMetadata& after);
+
 }  // namespace firn::iceberg

@@ -5,8 +5,9 @@
 #include <limits>
 #include <string_view>
 
-#include "firn/base/assert.h"
+#include "firn/base/invariant.h"
 #include "firn/base/numbers.h"
+#include "firn/base/try.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/snapshot_index.h"
@@ -194,8 +195,8 @@ void SnapshotMover::move_next(const std::string& manifest_list, std::int64_t add
   moved_.push_back(std::move(snapshot));
 }
 
-json::array SnapshotMover::moved_updates(json::array updates) const {
-  FIRN_ASSERT(moved_.size() == stale_.added.size());
+Result<json::array> SnapshotMover::moved_updates(json::array updates) const {
+  TRY(FIRN_INVARIANT(moved_.size() == stale_.added.size()));
   auto next = moved_.begin();
   for (json::value& update : updates) {
     if (text(update.as_object(), "action") == "add-snapshot") update.as_object()["snapshot"] = *next++;

@@ -38,7 +38,7 @@ class SnapshotMover {
   /// `added_rows` are the row ids that this list assigns.
   void move_next(const std::string& manifest_list, std::int64_t added_rows);
   /// `updates` with the moved snapshots. All must have been moved.
-  boost::json::array moved_updates(boost::json::array updates) const;
+  Result<boost::json::array> moved_updates(boost::json::array updates) const;
 
  private:
   /// That of the next snapshot, or null.

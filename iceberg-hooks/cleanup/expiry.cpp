@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "expiry_records.h"
+#include "firn/base/invariant.h"
 #include "firn/base/retry.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/cleanup.h"
@@ -264,6 +265,8 @@ class Expiry {
       if (current.empty()) co_return Unit{};
       const json::array requirements = requirements_of(table, current, !job_.table.in_built_in_catalog());
       const json::array updates = updates_of(table, current, !job_.table.in_built_in_catalog());
+      CO_TRY(FIRN_INVARIANT(!job_.dry_run));
+      CO_TRY(check_refs_kept(table, current));
       const auto committed = co_await job_.table.commit(requirements, updates);
       const bool ambiguous = committed.code() == Errc::ambiguous;
       if (committed || ambiguous) {

@@ -5,8 +5,8 @@
 #include <random>
 #include <utility>
 
-#include "firn/base/assert.h"
 #include "firn/base/digest.h"
+#include "firn/base/invariant.h"
 #include "firn/base/percent_decoding.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/s3_path.h"
@@ -112,7 +112,10 @@ Task<> LiveFiles::refresh() {
     names_.sort();
     return Unit{};
   };
-  co_return co_await run_charged(job_, sort);
+  CO_TRY(co_await run_charged(job_, sort));
+  // A pass that had skipped the table would take all of its files for orphans.
+  const auto current = key_in(job_.bucket.name, version.metadata_location);
+  co_return FIRN_INVARIANT(!current || !is_unreachable(*current));
 }
 
 Task<> LiveFiles::add_table(const TableVersion& version) {
@@ -173,7 +176,7 @@ void LiveFiles::add_path(std::string_view path) {
 }
 
 bool LiveFiles::is_unreachable(std::string_view key) const {
-  FIRN_ASSERT(unadded_.empty());
+  if (!FIRN_INVARIANT(unadded_.empty())) return false;
   const std::string form = canonical(key);
   return keys_.excludes(form) && names_.excludes(file_name(form));
 }

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <boost/algorithm/string/predicate.hpp>
 #include <limits>
+#include <set>
 #include <span>
 #include <utility>
 
+#include "firn/base/invariant.h"
+#include "firn/base/try.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
@@ -122,6 +125,15 @@ class OldMetadataRemoval {
   const UnixMs now_ = job_.clock.now_unix_ms();
 };
 
+Result<> check_unlogged(std::string_view bucket, const TableVersion& table, std::span<const MetadataVersion> old) {
+  std::vector<std::string> paths = table.metadata->previous_metadata_files();
+  paths.push_back(table.metadata_location);
+  std::set<std::string_view> logged;
+  for (const std::string& path : paths) logged.insert(key_in(bucket, path).value_or(""));
+  for (const MetadataVersion& version : old) TRY(FIRN_INVARIANT(!logged.contains(version.file.key)));
+  return Unit{};
+}
+
 }  // namespace
 
 Task<> remove_old_metadata(const TableJob& job, const TableScope& scope, OldMetadata& removed) {
@@ -133,6 +145,7 @@ Task<> remove_old_metadata(const TableJob& job, const TableScope& scope, OldMeta
   CO_TRY_LET(const std::vector<MetadataVersion> versions, co_await list_old_versions(job, folder, first_kept));
   if (versions.empty()) co_return Unit{};
   CO_TRY_LET(metadata::BackupTimes backups, co_await metadata::read_backup_times(job.store.metadata()));
+  CO_TRY(check_unlogged(job.bucket.name, version, versions));
   OldMetadataRemoval removal(job, scope, std::move(backups), removed);
   for (std::span<const MetadataVersion> rest = versions; !rest.empty();) {
     const std::size_t count = std::min(rest.size(), metadata::kPinFilesMax);

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/json_shape.h"
@@ -304,6 +305,17 @@ Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions&
   ExpiryPlan plan = Retention(table, limits, now - lag_ms).plan();
   if (plan.next_change) plan.next_change = std::min(*plan.next_change, kForever - lag_ms) + lag_ms;
   return plan;
+}
+
+Result<> check_refs_kept(const TableMetadata& table, const ExpiryPlan& plan) {
+  const std::set<std::string_view> removed_refs(plan.refs.begin(), plan.refs.end());
+  TRY(FIRN_INVARIANT(!removed_refs.contains("main")));
+  for (const auto& ref : child(table.json(), "refs")) {
+    const std::int64_t head = number(ref.value().as_object(), "snapshot-id");
+    TRY(FIRN_INVARIANT(removed_refs.contains(ref.key()) || !plan.snapshots.contains(head)));
+  }
+  for (const auto& [name, id] : plan.restore_points) TRY(FIRN_INVARIANT(!plan.snapshots.contains(id)));
+  return Unit{};
 }
 
 }  // namespace firn::iceberg::cleanup

@@ -39,4 +39,7 @@ Result<ExpiryPlan> plan_expiry(const TableMetadata& table, const ExpiryOptions& 
 /// this. Its cost then follows the number of commits.
 Result<ExpiryPlan> plan_overdue(const TableMetadata& table, const ExpiryOptions& options, UnixMs now);
 
+/// The invariants of a plan: main stays, and so does the snapshot of each remaining or new ref. Errc::internal.
+Result<> check_refs_kept(const TableMetadata& table, const ExpiryPlan& plan);
+
 }  // namespace firn::iceberg::cleanup

@@ -8,6 +8,7 @@
 
 #include "expiry_records.h"
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/read_object.h"
@@ -159,6 +160,7 @@ class Emptying {
     const FileVisitor visit = std::bind_front(&Emptying::delete_files, this, live);
     for (bool more = !folders.empty(); more; more = live && live->next_pass()) {
       for (const Folder& folder : folders) {
+        CO_TRY(FIRN_INVARIANT(folder.time <= time_max));
         CO_TRY(co_await visit_folder(bucket_, folder, visit));
         if (!dry_run_) CO_TRY(co_await delete_key_files(bucket_, folder));
       }
@@ -217,6 +219,7 @@ class Emptying {
     }
     std::vector<metadata::Deleted> results(keys.size(), {.existed = true});
     if (!dry_run_ && !keys.empty()) {
+      for (const std::string& key : keys) CO_TRY(FIRN_INVARIANT(key.starts_with(kTrashRoot)));
       CO_TRY_LET(results, co_await delete_own_objects(bucket_.store, bucket_.id, std::move(keys)));
     }
     for (std::size_t i = 0; i < results.size(); ++i) {

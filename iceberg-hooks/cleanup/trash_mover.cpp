@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/base/sleep.h"
 #include "firn/iceberg/own_objects.h"
 #include "firn/iceberg/pin_owners.h"
@@ -43,6 +44,7 @@ Task<std::uint64_t> move_to_trash(const TableJob& job, std::string key, TrashKey
   if (only_count) co_return found.object.size_bytes;
   metadata::DeleteObject deletion{
       .key = std::move(key), .conditions = {.if_match = found.object.etag}, .cause = maintenance_cause()};
+  CO_TRY(FIRN_INVARIANT(!job.dry_run));
   CO_TRY(co_await rename_into_trash(job.store, job.bucket.id, std::move(deletion), std::move(target)));
   co_return found.object.size_bytes;
 }
@@ -82,12 +84,15 @@ Task<> TrashMover::flush() {
 }
 
 Task<> TrashMover::move_all(std::vector<std::string> keys) {
+  // Without the guard, only its age protects a file that a writer is about to commit.
+  CO_TRY(FIRN_INVARIANT(options_.only_count || scope_.guarded || options_.modified_max != Options().modified_max));
   const UnixMs now = job_.clock.now_unix_ms();
   for (int slow_rounds = 0; !keys.empty();) {
     CO_TRY(co_await job_.control.checkpoint());
     const std::size_t first = keys.size() - std::min(keys.size(), kConcurrentRenames);
     std::vector<Task<std::uint64_t>> moves;
     for (std::size_t i = first; i < keys.size(); ++i) {
+      CO_TRY(FIRN_INVARIANT(scope_.is_pinned && scope_.contains(keys[i]) && !live_.is_live(keys[i])));
       moves.push_back(move_to_trash(job_, keys[i], trash_key(scope_.uuid, now, keys[i]), options_.modified_max,
                                     options_.only_count));
     }

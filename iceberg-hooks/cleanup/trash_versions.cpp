@@ -4,8 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/own_objects.h"
+#include "firn/iceberg/trash_layout.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/store.h"
 
@@ -46,6 +48,7 @@ Task<std::uint64_t> remove_hidden_versions(const TrashBucket& bucket, std::strin
     query.version_marker = page.next_version;
     Deletes noncurrent;
     for (const metadata::VersionEntry& entry : page.entries) {
+      CO_TRY(FIRN_INVARIANT(entry.object.key.starts_with(kTrashRoot)));
       if (!entry.latest) noncurrent.push_back(by_id(entry.object.key, entry.version));
       if (entry.latest && entry.delete_marker) markers.push_back(by_id(entry.object.key, entry.version));
     }

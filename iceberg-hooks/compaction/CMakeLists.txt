@@ -31,6 +31,8 @@ firn_library(iceberg_compaction
     indexer.h
     input_checks.cpp
     input_checks.h
+    invariants.cpp
+    invariants.h
     inventory.cpp
     inventory.h
     live_file.cpp

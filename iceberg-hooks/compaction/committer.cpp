@@ -8,12 +8,15 @@
 #include <utility>
 
 #include "file_names.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_files.h"
 #include "input_checks.h"
+#include "invariants.h"
 
 namespace firn::iceberg::compaction {
 namespace {
@@ -138,7 +141,11 @@ Task<bool> Committer::make_draft(std::shared_ptr<const View> view) {
   const bool had_outputs = !batch_.outputs.empty();
   CO_TRY(co_await rebase(*view));
   if (!view->head() || (had_outputs && batch_.outputs.empty())) co_return false;
-  const std::function<Result<SnapshotChange>()> describe = [&] { return describe_change(*view); };
+  const std::function<Result<SnapshotChange>()> describe = [&]() -> Result<SnapshotChange> {
+    SnapshotChange change = describe_change(*view);
+    TRY(check_rows_kept(*view, batch_.outputs, change.removed));
+    return change;
+  };
   CO_TRY_LET(draft_.change, co_await run_charged(context_.job, describe));
   CO_TRY_LET(draft_.paths, co_await editor_.write_manifests(*view, draft_.change));
   for (const AddedFile& added : draft_.change.added) draft_.paths.push_back(added.file.path);
@@ -298,6 +305,7 @@ Task<bool> Committer::send(const View* later) {
   const json::array updates =
       commit_updates(head, draft_.change, sent_summary_, job.clock.now_unix_ms(), context_.options.position_depth_max);
 
+  CO_TRY(FIRN_INVARIANT(!job.dry_run));
   const auto result = co_await job.table.commit(requirements, updates);
   // A proxy or a remote catalog may repeat a commit that succeeded, and pass on the error of the repeat.
   if (result || result.code() == Errc::ambiguous || !job.table.in_built_in_catalog()) {

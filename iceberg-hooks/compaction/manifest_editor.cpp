@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "file_names.h"
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/table_files.h"
@@ -34,6 +35,20 @@ Result<> add_new_files(ManifestWriter& writer, const std::vector<const AddedFile
     TRY(writer.add(entry));
   }
   return Unit{};
+}
+
+/// The number of live files that the new snapshot must have.
+std::int64_t files_after(const View& view, const SnapshotChange& change) {
+  const auto stays = [&](const LiveFile& file) { return !change.removed.contains(file.id); };
+  std::int64_t files = std::ssize(change.added);
+  for (const auto& manifest : view.manifests()) files += std::ranges::count_if(manifest->files, stays);
+  return files;
+}
+
+std::int64_t files_listed(const std::vector<ManifestFile>& list) {
+  std::int64_t files = 0;
+  for (const ManifestFile& each : list) files += each.added_files.value_or(0) + each.existing_files.value_or(0);
+  return files;
 }
 
 }  // namespace
@@ -146,6 +161,10 @@ Task<std::vector<std::string>> ManifestEditor::write_manifests(const View& view,
   for (const auto& manifest : view.manifests()) {
     if (!manifest->files.empty() && !replaced.contains(manifest.get())) list_.push_back(manifest->file);
   }
+  const std::function<Result<>()> check = [&] {
+    return FIRN_INVARIANT(files_listed(list_) == files_after(view, change));
+  };
+  CO_TRY(co_await run_charged(context_.job, check));
   change.manifests_created = parts.size();
   change.manifests_kept = list_.size() - parts.size();
   co_return paths;

@@ -7,6 +7,7 @@
 #include "file_walk.h"
 #include "firn/base/ascii.h"
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/iceberg/pin_owners.h"
 #include "firn/iceberg/purge_cause.h"
 #include "firn/iceberg/trash_layout.h"
@@ -110,6 +111,8 @@ Task<> purge_files(PinContext& context, const Table& dropped, std::vector<std::s
     if (!found || found->object.modified_ms > dropped.modified_ms) continue;
     deletes.push_back({.key = std::move(keys[i]), .conditions = {.if_match = found->object.etag}, .cause = cause});
   }
+  CO_TRY(FIRN_INVARIANT(dropped.state == metadata::TableState::dropped && dropped.purge));
+  for (const auto& file : deletes) CO_TRY(FIRN_INVARIANT(location && file.key.starts_with(*location)));
   CO_TRY_LET(deletes, co_await move_purged(context, dropped, std::move(deletes)));
   if (!deletes.empty()) CO_TRY(co_await context.metadata().delete_objects(dropped.bucket, std::move(deletes)));
   co_return Unit{};

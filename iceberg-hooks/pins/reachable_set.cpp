@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "firn/base/assert.h"
+#include "firn/base/invariant.h"
 #include "firn/hash/checksum.h"
 
 namespace firn::iceberg {
@@ -29,7 +29,7 @@ void ReachableSet::sort() {
 }
 
 bool ReachableSet::excludes(std::string_view key) const {
-  FIRN_ASSERT(sorted_ == hashes_.size());
+  if (!FIRN_INVARIANT(sorted_ == hashes_.size())) return false;
   const std::uint64_t hash = xxh3(as_bytes(key), seed_);
   return hash >= first_ && hash <= last_ && !std::ranges::binary_search(hashes_, hash);
 }

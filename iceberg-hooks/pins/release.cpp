@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "file_walk.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/iceberg/purge_cause.h"
 #include "firn/iceberg/reachable_set.h"
@@ -164,6 +165,9 @@ class ReleasePass {
       std::erase_if(command.keys, [this](const std::string& key) { return !reachable_.excludes(key); });
       command.version = table_.version;
       command.settles = reachable_.next() ? metadata::kAbsent : settles;
+      // The walk has reached the version that the command names.
+      const auto current = files_.key_of(table_.pointer.metadata_location);
+      CO_TRY(FIRN_INVARIANT(!current || !reachable_.excludes(*current)));
       const auto released = co_await files_.context().metadata().execute(command);
       if (released) table_.releases = released->releases;
       if (released.code() != Errc::revision_mismatch) co_return released ? Result<>() : released.error();

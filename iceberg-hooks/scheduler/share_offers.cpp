@@ -2,14 +2,14 @@
 
 #include <utility>
 
-#include "firn/base/assert.h"
+#include "firn/base/invariant.h"
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
 
 namespace firn::iceberg {
 
 Task<> ShareOffers::offer(std::size_t index, std::string description) {
-  FIRN_ASSERT(index < kSharesMax && !offers_.contains(index));
+  CO_TRY(FIRN_INVARIANT(index < kSharesMax && !offers_.contains(index)));
   control_.set_journal(&journal_);
   const std::string key = share_key(fence_.key, index);
   Changes changes{put_record(key, ShareRecord{.description = std::move(description)}), put_entry(kOfferKind, key)};

@@ -46,7 +46,10 @@ Result<BoundsOrder> judge_bounds(const StitchSource& source, std::int32_t column
     TRY_LET(const parquet::RowGroup group, footer.row_group(i));
     if (top->leaf >= group.chunks.size()) continue;
     const parquet::Chunk& chunk = group.chunks[top->leaf];
-    if (source.row_groups == 1 && chunk.column_index) return judge_pages(source.index(*chunk.column_index));
+    if (source.row_groups == 1 && chunk.column_index) {
+      TRY_LET(const std::string_view index, source.index(*chunk.column_index));
+      return judge_pages(index);
+    }
     if (auto bounds = bounds_of(chunk, type)) groups.push_back(*std::move(bounds));
   }
   if (groups.empty()) return BoundsOrder::unknown;

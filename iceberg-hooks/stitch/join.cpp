@@ -107,9 +107,12 @@ class Joiner {
 
   /// A column index has no offsets and could stay. But some readers fetch all indexes of a file as one range.
   Result<> move_chunk(const StitchSource& source, std::int64_t shift, Chunk& chunk) {
-    if (chunk.column_index) chunk.set_column_index(column_indexes_.append(source.index(*chunk.column_index)));
+    if (chunk.column_index) {
+      TRY_LET(const std::string_view index, source.index(*chunk.column_index));
+      chunk.set_column_index(column_indexes_.append(index));
+    }
     if (chunk.offset_index) {
-      const std::string_view old = source.index(*chunk.offset_index);
+      TRY_LET(const std::string_view old, source.index(*chunk.offset_index));
       TRY_LET(const std::string moved, parquet::move_offset_index(old, chunk.pages, chunk.pages.offset + shift));
       chunk.set_offset_index(rest_.append(moved));
     }

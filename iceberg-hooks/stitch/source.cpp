@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/parquet/fields.h"
 
@@ -53,8 +54,8 @@ Result<> StitchSource::survey() {
   return Unit{};
 }
 
-std::string_view StitchSource::index(parquet::Region region) const {
-  FIRN_ASSERT(index_region.contains(region) && std::ssize(indexes) == index_region.length);
+Result<std::string_view> StitchSource::index(parquet::Region region) const {
+  TRY(FIRN_INVARIANT(index_region.contains(region) && std::ssize(indexes) == index_region.length));
   return std::string_view(indexes).substr(static_cast<std::size_t>(region.offset - index_region.offset),
                                           static_cast<std::size_t>(region.length));
 }

@@ -28,7 +28,7 @@ struct StitchSource {
   /// Validates the footer and its row counts against the manifest entry.
   Result<> survey();
   Result<parquet::Footer> parse() const { return parquet::Footer::parse(footer, footer_region.offset); }
-  std::string_view index(parquet::Region region) const;
+  Result<std::string_view> index(parquet::Region region) const;
   /// An estimate of the bytes that the file adds to the tail of a stitched file.
   std::uint64_t tail_bytes(bool lineage) const;
 };

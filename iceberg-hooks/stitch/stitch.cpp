@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "bounds_order.h"
+#include "firn/base/invariant.h"
 #include "firn/iceberg/charged.h"
 #include "firn/iceberg/table_files.h"
 #include "firn/objects/compose.h"
@@ -238,7 +239,7 @@ Task<BoundsOrder> probe_order(const TableJob& job, const ManifestEntry& input, s
 
 Task<DataFile> stitch(const TableJob& job, const TableMetadata& table, std::span<const ManifestEntry> inputs,
                       const std::string& output_path) {
-  FIRN_ASSERT(!inputs.empty());
+  CO_TRY(FIRN_INVARIANT(!inputs.empty()));
   const bool lineage = table.format_version() >= kLineageFormat;
   CO_TRY_LET(const std::string_view key, key_of(job, output_path));
   CO_TRY_LET(const LoadedFiles files, co_await load_inputs(job, inputs, lineage));

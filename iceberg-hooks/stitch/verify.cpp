@@ -23,11 +23,13 @@ Error mismatch(const std::string& what) {
 Result<std::string> relative_form(const StitchSource& file, Chunk chunk) {
   std::string form;
   if (chunk.column_index) {
-    form += file.index(*chunk.column_index);
+    TRY_LET(const std::string_view index, file.index(*chunk.column_index));
+    form += index;
     chunk.set_column_index({});
   }
   if (chunk.offset_index) {
-    TRY_LET(const std::string index, parquet::move_offset_index(file.index(*chunk.offset_index), chunk.pages, 0));
+    TRY_LET(const std::string_view stored, file.index(*chunk.offset_index));
+    TRY_LET(const std::string index, parquet::move_offset_index(stored, chunk.pages, 0));
     form += index;
     chunk.set_offset_index({});
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/pin_owners.h"
 #include "firn/iceberg/wording.h"
@@ -168,6 +169,9 @@ class Run {
       const Move& move = batch[i];
       const bool may_be_in_head = !findings_.obstacle.empty() || survey_.is_followed(move.version.key);
       if (shared[i] || (!move.in_head && may_be_in_head)) continue;
+      // Only the policy for cold partitions moves a file that current queries read.
+      CO_TRY(FIRN_INVARIANT(!move.in_head ||
+                            (options_.cold_partitions && options_.cold_partitions->tier == request.tier)));
       request.versions.push_back(move.version);
       sent.push_back(&move);
     }
@@ -247,7 +251,7 @@ Task<JobReport> tier_table(const TableJob& job, const TieringOptions& options, T
     co_return JobReport{.reason =
                             "The table is in another catalog, so lifecycle rules treat its files as plain objects."};
   }
-  FIRN_ASSERT(options.mover != nullptr);
+  CO_TRY(FIRN_INVARIANT(options.mover != nullptr));
   CO_TRY_LET(const auto stored, co_await lifecycle::read_rules(job.store.metadata(), job.bucket.id));
   tiering::Run run(job, options, state, stored);
   co_return co_await run.run();

@@ -263,6 +263,7 @@ Task<SnapshotPtr> Directory::current() {
 Task<> Directory::change(std::function<Result<>(Transaction&)> edit) {
   const auto recorded = [this, edit = std::move(edit)](Editor& editor, Source& source) -> Result<> {
     TRY(edit(editor));
+    TRY(editor.check_invariants());
     TRY(check_configured_remain(editor, state_->server));
     TRY(check_web_level(editor, state_->client.applied_feature_level()));
     return source.history != Uuid{} ? record_revocations(editor) : Result<>();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "firn/base/ascii.h"
+#include "firn/base/invariant.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/identity/edits.h"
@@ -90,6 +91,20 @@ std::vector<RecordChange> Editor::changes() const {
     if (change.after != change.before) changes.push_back(std::move(change));
   }
   return changes;
+}
+
+Result<> Editor::check_invariants() const {
+  for (const std::string& name : touched_) {
+    const Entity *const before = base_.get<Entity>(name), *const after = records().get<Entity>(name);
+    // A lower generation would bring revoked sessions back.
+    if (before && after) TRY(FIRN_INVARIANT(after->generation >= before->generation));
+    if (before && !after) TRY(FIRN_INVARIANT(keys(before->account, before->id).empty()));
+    const auto* const changed_key = records().get<AccessKey>(name);
+    if (changed_key == nullptr || changed_key->user.empty()) continue;
+    const Entity* const owner = entity_by_id(changed_key->user);
+    TRY(FIRN_INVARIANT(owner && owner->kind == EntityKind::user && owner->account == changed_key->account));
+  }
+  return {};
 }
 
 Result<> Editor::expect_account(std::string_view id) const {

@@ -40,6 +40,8 @@ class Editor final : public RecordView<Transaction> {
 
   /// The differences from the base, in key order.
   std::vector<RecordChange> changes() const;
+  /// The invariants of changes by `put` and `remove`. Errc::internal if one is violated.
+  Result<> check_invariants() const;
 
  private:
   Result<> expect_account(std::string_view id) const;

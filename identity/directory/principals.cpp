@@ -11,6 +11,7 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/digest.h"
+#include "firn/base/invariant.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/identity/sessions.h"
@@ -74,6 +75,7 @@ class Builder {
     add_minio_keys();
     // The missing policy may have had a Deny. An empty limit allows nothing.
     if (is_incomplete_) principal_.limits.emplace_back();
+    TRY(FIRN_INVARIANT(principal_.limits.size() >= session_.limits.size()));
     return PrincipalPtr(std::make_shared<const Principal>(std::move(principal_)));
   }
 

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
@@ -256,6 +257,12 @@ class Pull {
   Copy copy_;
 };
 
+/// The key that seals the sessions of this site's root never leaves the site.
+Result<Delta> checked_for_peer(Delta delta) {
+  for (const RecordValue& record : delta.records) TRY(FIRN_INVARIANT(!is_local(record.key)));
+  return delta;
+}
+
 }  // namespace
 
 Replication::Replication(Directory& directory) : state_(*directory.state_) {}
@@ -291,7 +298,7 @@ Task<Delta> Replication::read(Cursor cursor) const {
       bytes += delta.records.emplace_back(RecordValue{record.key, encode_record(record)}).value.size();
       return true;
     });
-    if (is_complete) co_return delta;
+    if (is_complete) co_return checked_for_peer(std::move(delta));
     co_return client_error(Errc::kms_unavailable,
                            "the site has access keys under a missing master key; restore that key, or delete them");
   }
@@ -304,13 +311,17 @@ Task<Delta> Replication::read(Cursor cursor) const {
   }
   delta.more = delta.reached != head;
   delta.is_lost = delta.more && rows.empty();
-  co_return delta;
+  co_return checked_for_peer(std::move(delta));
 }
 
 Task<> Replication::replay(std::vector<MissedRevocation> revocations) const {
   const auto edit = [revocations = std::move(revocations)](Editor& editor, Source&) -> Result<> {
     for (const MissedRevocation& missed : revocations) TRY(replay_revocation(editor, missed));
-    return {};
+    // A revocation creates no user, key or policy.
+    for (const RecordChange& change : editor.changes()) {
+      TRY(FIRN_INVARIANT(!is_identity(change.key) || editor.base().find(change.key) != nullptr));
+    }
+    return editor.check_invariants();
   };
   return state_.write(edit, Writer::manager);
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/identity/edits.h"
 
@@ -93,6 +94,28 @@ Result<Session> web_identity_session(const Snapshot& snapshot, const WebIdentity
   session.policy_names = claimed_policies(snapshot, web, client);
   if (!session.policy_names.empty() || !claimed_groups(snapshot, session).empty()) return session;
   return token_without_rights(client, session.group_claim);
+}
+
+Result<> check_derived(const Session& parent, const Session& derived) {
+  const auto same_limit = [](const Session::Limit& a, const Session::Limit& b) {
+    return a.document == b.document && a.policy_arns == b.policy_arns;
+  };
+  TRY(FIRN_INVARIANT(std::ranges::mismatch(parent.limits, derived.limits, same_limit).in1 == parent.limits.end()));
+  TRY(FIRN_INVARIANT(!parent.table || derived.table));
+  TRY(FIRN_INVARIANT(derived.parent_key == parent.parent_key));
+  TRY(FIRN_INVARIANT(!parent.web || (derived.web && derived.web->endings == parent.web->endings)));
+  const auto ends_with = [&](const auto& origin) { return std::ranges::count(derived.origins, origin) != 0; };
+  TRY(FIRN_INVARIANT(std::ranges::all_of(parent.origins, ends_with)));
+
+  const bool is_same = derived.subject == parent.subject && derived.account == parent.account &&
+                       derived.id == parent.id && derived.generation == parent.generation;
+  const bool has_generation = parent.subject == Subject::user || parent.subject == Subject::role;
+  const bool assumes_role = derived.subject == Subject::role && !derived.table &&
+                            (!has_generation || ends_with(std::pair(parent.id, parent.generation)));
+  TRY(FIRN_INVARIANT(is_same || assumes_role));
+  // As on AWS, each role of a chain gets its own hour.
+  const bool is_chained = assumes_role && parent.subject == Subject::role;
+  return FIRN_INVARIANT(parent.expires_ms == 0 || derived.expires_ms <= parent.expires_ms || is_chained);
 }
 
 }  // namespace firn::identity

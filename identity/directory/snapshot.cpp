@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "firn/base/digest.h"
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "principals.h"
 #include "web_sessions.h"
@@ -113,6 +114,9 @@ SignerPtr StoredSnapshot::signer(std::string_view access_key, UnixMs now) const 
   }
   Result<PrincipalPtr> principal = build_principal(records(), session);
   if (!principal) return nullptr;
+  // A key whose user is gone must not act as the account's root, and anyone could sign with an empty secret.
+  if (!FIRN_INVARIANT(found->user.empty() || (*principal)->id == found->user)) return nullptr;
+  if (!FIRN_INVARIANT(!found->secret.empty())) return nullptr;
   auto built = std::make_shared<const Signer>(
       Signer{next_serial(), found->id, found->secret, found->expires_ms, *std::move(principal)});
   if (cache != nullptr) remember(cache->keys, kCachedKeysMax, access_key, built);

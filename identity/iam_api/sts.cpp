@@ -261,6 +261,7 @@ Task<> assume_own_rights(StsCall& call, const identity::Snapshot& snapshot, cons
     co_return invalid("Session tags and a source identity need a role.");
   }
   CO_TRY_LET(Session session, derived_session(call, snapshot, kSecondsWithoutRoleMax, kHourSeconds));
+  CO_TRY(identity::check_derived(call.caller->session, session));
   co_return co_await write_assumed(call, snapshot, std::move(session));
 }
 
@@ -365,6 +366,7 @@ Task<> assume_role(StsCall& call) {
   CO_TRY(set_times(call, session, is_chained ? kHourSeconds : choice.role->max_session_seconds, kHourSeconds));
   if (!is_chained) end_by(session, caller.session.expires_ms);
   end_with_parent_key(*snapshot, session);
+  CO_TRY(identity::check_derived(caller.session, session));
   co_return co_await write_assumed(call, *snapshot, std::move(session));
 }
 
@@ -430,6 +432,7 @@ Task<> get_session_token(StsCall& call) {
   }
   CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
   CO_TRY_LET(const Session session, derived_session(call, *snapshot, 36 * kHourSeconds, 12 * kHourSeconds));
+  CO_TRY(identity::check_derived(call.caller->session, session));
   co_return co_await write_credentials(call, session);
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/invariant.h"
 #include "firn/metadata/catalog.h"
 #include "firn/metadata/site_settings.h"
 #include "firn/metadata/sites.h"
@@ -64,6 +65,7 @@ struct PlannedStep {
 Task<> expire_steps(Services& services, BucketId bucket, Batch& batch, std::span<const PlannedStep> steps) {
   metadata::ExpireVersions command{.bucket = bucket, .rules = batch.fence().revision};
   for (const auto& [plan, step] : steps) {
+    CO_TRY(FIRN_INVARIANT(step->action.kind != Action::Kind::transition));
     if (step->action.kind == Action::Kind::abort_upload) {
       command.uploads.push_back(step->upload);
     } else {

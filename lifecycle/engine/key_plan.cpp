@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/invariant.h"
+#include "firn/base/try.h"
 #include "firn/metadata/system_prefix.h"
 
 namespace firn::lifecycle {
@@ -16,6 +18,19 @@ constexpr UnixMs kDaysBetweenLocatedChecks = 7;
 /// A key with this many versions is evaluated at most once a day because of writes, a smaller one proportionally more
 /// often. So a busy key with a long history cannot keep the worker reading.
 constexpr std::uint64_t kVersionsPerQuietDay = 1'000'000;
+
+Result<> check_expired(const metadata::KeyedVersion& found, const Step& step, UnixMs day_ms, UnixMs now_ms) {
+  const Rule& rule = *step.action.rule;
+  const auto have_passed = [&](std::optional<std::uint32_t> days, UnixMs since_ms) {
+    return days && since_ms + *days * day_ms <= now_ms;
+  };
+  if (found.latest) {
+    const bool is_past_date = rule.expiration_date_ms && *rule.expiration_date_ms <= now_ms;
+    return FIRN_INVARIANT(is_past_date || have_passed(rule.expiration_days, found.object.modified_ms));
+  }
+  TRY(FIRN_INVARIANT(have_passed(rule.noncurrent_expiration_days, found.object.noncurrent_since_ms)));
+  return FIRN_INVARIANT(step.version.newer_noncurrent_min >= rule.newer_noncurrent_versions);
+}
 
 }  // namespace
 
@@ -102,6 +117,29 @@ metadata::DueUpdate KeyPlan::update(UnixMs now_ms) const {
   const auto seen = static_cast<UnixMs>(std::min(progress_.seen, kVersionsPerQuietDay));
   const UnixMs quiet_ms = std::max(pace_.poll_ms, seen * pace_.day_ms / static_cast<UnixMs>(kVersionsPerQuietDay));
   return {.key = key_, .revision = revision_, .next_ms = progress_.next_ms, .quiet_until_ms = now_ms + quiet_ms};
+}
+
+Result<> check_steps(const metadata::DueKey& due, const std::vector<Step>& steps, UnixMs day_ms, UnixMs now_ms) {
+  auto found = due.versions.begin();  // The steps are in the order of the versions.
+  for (const Step& step : steps) {
+    const Rule& rule = *step.action.rule;
+    TRY(FIRN_INVARIANT(rule.enabled && (!rule.filter.prefix || due.key.starts_with(*rule.filter.prefix))));
+    if (step.action.kind == Action::Kind::abort_upload) continue;
+    found = std::find_if(found, due.versions.end(), [&step](const metadata::KeyedVersion& each) {
+      return each.object.version.sequence == step.version.version.sequence && each.object.order == step.version.order;
+    });
+    TRY(FIRN_INVARIANT(found != due.versions.end() && due.claim != TableClaim::pinned));
+    for (const auto& tag : rule.filter.tags)
+      TRY(FIRN_INVARIANT(std::ranges::count(found->object.attributes.tags, tag) != 0));
+    if (step.action.kind == Action::Kind::transition) continue;
+    if (found->latest && found->object.delete_marker) {
+      // An older version would become current.
+      TRY(FIRN_INVARIANT(due.versions.size() == 1 && !due.truncated));
+    } else {
+      TRY(check_expired(*found, step, day_ms, now_ms));
+    }
+  }
+  return Unit{};
 }
 
 }  // namespace firn::lifecycle

@@ -51,4 +51,8 @@ class KeyPlan {
 /// Version::newer_noncurrent of the version that follows `position` newer ones, counting the current one.
 std::uint32_t newer_noncurrent_at(std::uint64_t position);
 
+/// The invariants of the steps for `due`: the rule of each one selects its version, and allows the step at `now_ms`.
+/// Apply cannot check that, because it does not read rules. Errc::internal if one is violated.
+Result<> check_steps(const metadata::DueKey& due, const std::vector<Step>& steps, UnixMs day_ms, UnixMs now_ms);
+
 }  // namespace firn::lifecycle

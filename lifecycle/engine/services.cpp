@@ -129,6 +129,7 @@ Task<bool> Batch::read() {
   for (const metadata::DueKey& due : page.rows) {
     counts().versions.add(due.versions.size() + due.uploads.size());
     plans_.emplace_back(due, queue_.queue, evaluator, services_.pace, query.now_ms);
+    CO_TRY(check_steps(due, plans_.back().steps(), services_.pace.day_ms, query.now_ms));
   }
   co_return true;
 }

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "firn/base/invariant.h"
 #include "firn/objects/names.h"
 
 namespace firn::importing {
@@ -230,6 +231,8 @@ class KeySync {
   Task<metadata::NewestVersion> remove_newer(PageStart first) {
     // Clients may have changed the key during the transfer.
     CO_TRY_LET(const std::vector<PageStart> starts, co_await check_replaceable(first));
+    // The versions can be copied again, and no lock stops the removal halfway.
+    CO_TRY(FIRN_INVARIANT(worker_.source.lists_versions() && !destination_.object_lock));
     const Result<> removed = co_await remove_newest_first(starts);
     CO_TRY(co_await load(first));
     CO_TRY(removed);
@@ -293,6 +296,8 @@ class KeySync {
   }
 
   Task<> remove(const ImportedVersion& local) {
+    // A comparison changes nothing.
+    CO_TRY(FIRN_INVARIANT(copies_));
     metadata::RemoveImported command{destination_.bucket, destination_.fence, key_, local.receipt};
     CO_TRY_LET(page_.newest, co_await metadata_.execute(std::move(command)));
     if (local.state != State::gone) ++destination_.report->removed;

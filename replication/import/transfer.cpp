@@ -12,6 +12,7 @@
 #include "firn/base/ascii.h"
 #include "firn/base/buffer.h"
 #include "firn/base/digest.h"
+#include "firn/base/invariant.h"
 #include "firn/base/numbers.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"
@@ -131,6 +132,7 @@ class Transfer {
     CO_TRY(verified);
     command_.attributes = headers_.attributes;
     command_.attributes.encryption = upload_.attributes.encryption;
+    CO_TRY(FIRN_INVARIANT(!encryption_.is_on() || command_.attributes.encryption.is_on()));
     if (headers_.has_tags) {
       CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(key_, version_));
     }

@@ -49,7 +49,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!stale) return 0;
   SnapshotMover mover(table, *stale);
   for (std::size_t i = 0; i < stale->added.size(); ++i) mover.move_next("s3://lake/t/moved", 1);
-  const auto after = table.apply(mover.moved_updates(*commit.updates), "s3://lake/t/m", 3);
+  const auto after = table.apply(mover.moved_updates(*commit.updates).value(), "s3://lake/t/m", 3);
   if (!after || !stale->head) return 0;
   const auto snapshots = after->value().snapshots();
   FIRN_ASSERT(snapshots.size() == 2 + stale->added.size() &&

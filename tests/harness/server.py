@@ -16,6 +16,7 @@ import time
 import boto3
 from botocore.config import Config
 
+from harness.invariants import WATCH
 from harness.wire import Wire
 
 ACCESS_KEY = "firn-test-root"
@@ -132,8 +133,10 @@ class FirnServer:
     def launch(self):
         assert not self.is_running(), "already running"
         with open(self.log_path, "ab") as log:
+            offset = log.tell()
             self.process = subprocess.Popen(self.command(), stdout=log, stderr=log, stdin=subprocess.DEVNULL,
                                             env=self.full_environment(), cwd=self.root)
+        WATCH.add(self.log_path, self.process, offset)
 
     def is_running(self):
         return self.process is not None and self.process.poll() is None
@@ -168,6 +171,8 @@ class FirnServer:
         except subprocess.TimeoutExpired:
             self.kill()
             raise
+        finally:
+            WATCH.read(self.log_path)
 
     def ask_to_stop(self):
         if self.is_running():
@@ -187,6 +192,7 @@ class FirnServer:
             self.process.kill()
         if self.process is not None:
             self.process.wait()
+            WATCH.read(self.log_path)
 
     def restart(self):
         self.kill()

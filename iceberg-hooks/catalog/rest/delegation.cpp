@@ -5,10 +5,12 @@
 #include <boost/algorithm/string/predicate.hpp>
 
 #include "firn/base/digest.h"
+#include "firn/base/invariant.h"
 #include "firn/base/try.h"
 #include "firn/gateway/client_auth.h"
 #include "firn/iceberg/shared_location.h"
 #include "firn/identity/directory.h"
+#include "firn/identity/sessions.h"
 #include "location_rights.h"
 #include "locations.h"
 #include "rest/handlers.h"
@@ -82,6 +84,9 @@ Task<Credentials> vend(Call& call, const Addressed& table) {
   session.issued_ms = call.request.received_ms;
   session.expires_ms = session.issued_ms + kCredentialsLifetimeMs;
   if (principal->is_temporary()) session.expires_ms = std::min(session.expires_ms, principal->session.expires_ms);
+  // Without the slash, the credentials for "sales" would cover "sales-eu".
+  CO_TRY(FIRN_INVARIANT(session.table->prefix.empty() || session.table->prefix.ends_with('/')));
+  CO_TRY(identity::check_derived(principal->session, session));
   CO_TRY_LET(identity::TemporaryCredentials issued, co_await call.request.directory->issue(std::move(session)));
   co_return Credentials(std::move(issued));
 }

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "commands/running_job.h"
+#include "firn/base/invariant.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/table_commands.h"
@@ -60,7 +61,7 @@ Task<json::object> TableCommands::request_job(std::string_view job, std::string 
   // It runs as a restore, because a node of release 0.3.0 cannot store the result of a job that it does not know.
   const bool undoes = job == "undo-expiry";
   const auto kind = std::ranges::find(job_kinds(), undoes ? "restore-trash" : job, &JobKind::name);
-  FIRN_ASSERT(kind != job_kinds().end());
+  CO_TRY(FIRN_INVARIANT(kind != job_kinds().end()));
   JobRequest request{.job = kind->id, .node = context_.options.node};
   if (undoes) request.undo_seconds = 0;
   // Without an age, the request empties the whole trash.

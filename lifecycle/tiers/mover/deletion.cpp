@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "concurrency.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "tier_job.h"
 
@@ -58,7 +59,8 @@ Task<> remove_object(Lane& lane, const metadata::TierWork& work, std::vector<Uui
 
 Task<> delete_due(Lane& lane) {
   CO_TRY(co_await abandon_expired_uploads(lane));
-  CO_TRY_LET(auto page, co_await lane.list(TierQueue::deletions, deletions_due(lane), kDeletionsPerPass, lane.cursor));
+  const UnixMs due_ms = deletions_due(lane);
+  CO_TRY_LET(auto page, co_await lane.list(TierQueue::deletions, due_ms, kDeletionsPerPass, lane.cursor));
   const std::uint64_t reads_since = lane.services.options.reads_since(lane.group);
   std::erase_if(page.rows, [&](const metadata::TierWork& work) { return work.freed_sequence >= reads_since; });
   if (page.rows.empty() && lane.cursor) {
@@ -68,6 +70,12 @@ Task<> delete_due(Lane& lane) {
   if (page.rows.empty()) co_return Unit{};
   CO_TRY_LET(const bool shared, co_await is_shared(lane, Owners::Action::remove));
   if (shared) co_return Unit{};
+  for (const metadata::TierWork& work : page.rows) {
+    // A metadata backup or a reader may still need an object that was freed later.
+    CO_TRY(FIRN_INVARIANT(work.position.time_ms <= due_ms && work.freed_sequence < reads_since));
+    // Only an object's own group knows its references.
+    CO_TRY(FIRN_INVARIANT(metadata::group_of_tier_object(work.object) == lane.group));
+  }
   std::vector<Uuid> removed;
   const std::function<Task<>(std::size_t)> remove = [&](std::size_t i) {
     return remove_object(lane, page.rows[i], removed);

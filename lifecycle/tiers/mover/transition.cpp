@@ -5,6 +5,7 @@
 
 #include "concurrency.h"
 #include "contents.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/metadata/table_claims.h"
@@ -276,8 +277,13 @@ class Transition {
     upload.open = [&pack, &uploads] { return PackReader::open(pack, uploads); };
     CO_TRY_LET(const Uuid object, co_await uploads.add(std::move(upload)));
     Batch batch{.indexes = pack.indexes};
+    std::uint64_t offset = 0;
     for (std::size_t i = 0; i < pack.items.size(); ++i) {
       const metadata::TierSlice slice{object, pack.bytes, pack.items[i].object_offset, pack.items[i].length};
+      // The commit frees the local bytes, so the slice must be where this version's body was sent.
+      CO_TRY(FIRN_INVARIANT(slice.offset == offset && slice.length == pack.bodies[i].size()));
+      CO_TRY(FIRN_INVARIANT(pack.items[i].key == request_.versions[pack.indexes[i]].key));
+      offset += pack.bodies[i].size();
       batch.moves.push_back({request_.versions[pack.indexes[i]], {slice}});
     }
     co_return co_await commit(batch);

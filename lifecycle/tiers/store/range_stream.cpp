@@ -1,6 +1,7 @@
 #include "range_stream.h"
 
 #include <utility>
+#include "firn/base/invariant.h"
 
 namespace firn::tiers {
 
@@ -29,7 +30,7 @@ Task<> RangeStream::open() {
 }
 
 Task<> RangeStream::fill(MutableBytes into) {
-  FIRN_ASSERT(into.size() <= rest_.length);
+  CO_TRY(FIRN_INVARIANT(into.size() <= rest_.length));
   while (!into.empty()) {
     CO_TRY(co_await open());
     Result<std::size_t> count = co_await body_->read(into);

@@ -9,6 +9,8 @@
 #include <unordered_map>
 #include <utility>
 
+#include "firn/base/invariant.h"
+#include "firn/base/try.h"
 #include "firn/base/wait_on.h"
 
 namespace firn::push {
@@ -36,6 +38,15 @@ bool is_rejection(Errc code) {
 }
 
 bool is_marker(const Item& item) { return item.delivery.version.delete_marker; }
+
+/// The target must receive the versions of a key in order, and a table's commit after the files that it names.
+Result<> check_delivery_order(std::span<const Item> items, const Item& item) {
+  for (const Item& earlier : std::span(items.data(), &item)) {
+    if (earlier.state == State::delivered) continue;
+    TRY(FIRN_INVARIANT(!item.barrier && earlier.delivery.key != item.delivery.key));
+  }
+  return Unit{};
+}
 
 }  // namespace
 
@@ -117,9 +128,9 @@ void Batch::start_items() {
 asio::awaitable<void> Batch::run_item(Item& item) {
   // spawn_quiet may run this inside start_items.
   co_await asio::post(link_.runtime.io(0), asio::use_awaitable);
-  Result<> done;
+  Result<> done = check_delivery_order(items_, item);
   try {
-    done = co_await deliver(link_, item.delivery);
+    if (done) done = co_await deliver(link_, item.delivery);
   } catch (const std::exception& thrown) {
     done = error(Errc::internal, thrown.what());
   }

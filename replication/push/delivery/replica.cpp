@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "firn/base/clock.h"
+#include "firn/base/invariant.h"
 #include "firn/base/time_formats.h"
 #include "firn/metadata/versions.h"
 #include "firn/outbound/url.h"
@@ -234,7 +235,10 @@ Task<> deliver(const Link& link, const Delivery& delivery) {
   }
   if (replica && !delivery.attributes_only && version.changed == 0) co_return Unit{};
   if (replica) co_return co_await update_attributes(link, delivery, *replica);
-  CO_TRY(co_await upload_version(link, delivery.key, version, headers_of(delivery)));
+  Fields headers = headers_of(delivery);
+  const bool target_encrypts = std::ranges::any_of(headers, [](const auto& each) { return each.first == kEncryption; });
+  CO_TRY(FIRN_INVARIANT(target_encrypts || !version.attributes.encryption.is_on()));
+  CO_TRY(co_await upload_version(link, delivery.key, version, std::move(headers)));
   link.sent_versions.add();
   co_return Unit{};
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "batch.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
 #include "firn/metadata/checked_change.h"
@@ -195,9 +196,13 @@ class Round {
 
   /// Records the rejected ones among the first `count` items, and then stores the progress.
   Task<> save_progress(std::size_t count, Stream next) {
+    // The cursor stays before the first change that is still to be sent.
+    const bool has_pending = stream_.state.pass == ScanPass::none && count < items_.size();
+    CO_TRY(FIRN_INVARIANT(!has_pending || next.consumer.cursor.sequence < items_[count].sequence));
     std::vector<Failure> failures = failures_;
     for (; recorded_ < count; ++recorded_) {
       const Item& item = items_[recorded_];
+      CO_TRY(FIRN_INVARIANT(item.state == State::delivered || item.state == State::rejected));
       if (item.state != State::rejected) continue;
       const Delivery& failed = item.delivery;
       failures.push_back(

@@ -12,6 +12,7 @@
 #include "firn/base/byte_copy.h"
 #include "firn/base/digest.h"
 #include "firn/base/gate.h"
+#include "firn/base/invariant.h"
 #include "firn/base/retry.h"
 #include "firn/base/wait_on.h"
 #include "firn/metadata/changes.h"
@@ -230,6 +231,8 @@ class MultipartUpload {
 
   Task<> complete() {
     if (link_.stopping()) co_return Errc::cancelled;
+    // The target would accept a truncated object.
+    CO_TRY(FIRN_INVARIANT(!parts_.empty() && parts_.back().end() == found_.object.size_bytes));
     Call request = call("POST", "uploadId", id_);
     request.body = "<CompleteMultipartUpload>";
     for (std::size_t i = 0; i < etags_.size(); ++i) {

@@ -9,6 +9,7 @@
 #include "control/site_view.h"
 #include "failover/selection.h"
 #include "failover/target_reads.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/sleep.h"
 #include "firn/identity/replication.h"
@@ -231,6 +232,8 @@ class Handover {
       const std::optional<metadata::CatchUp> none;
       CO_TRY(co_await metadata::write_catch_up(services_.metadata, binding.bucket, none));
     }
+    // The target has a complete copy of this history.
+    CO_TRY(FIRN_INVARIANT(applied_.contains(binding.uuid)));
     const metadata::BeginTerm command{.bucket = binding.bucket,
                                       .kind = metadata::Term::Kind::switchover,
                                       .writer = target_.ref(),

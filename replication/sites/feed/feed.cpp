@@ -10,6 +10,7 @@
 #include "feed/bodies.h"
 #include "feed/bucket_keys.h"
 #include "feed/served_bucket.h"
+#include "firn/base/invariant.h"
 #include "firn/base/sleep.h"
 #include "firn/metadata/consumers.h"
 #include "firn/replication/calls.h"
@@ -268,6 +269,9 @@ Task<VersionsPage> read_versions(const Services& services, const Caller& caller,
     strip_location(record);
     page.versions.push_back({std::move(version), std::move(body)});
   }
+  // The replica ends its scan after a page that is not truncated.
+  CO_TRY(FIRN_INVARIANT(page.truncated ||
+                        (!scan.versions.truncated && page.versions.size() == scan.versions.rows.size())));
   co_await bodies.embed(page.versions);
   CO_TRY_LET(page.identity_mark, co_await identity_mark(services));
   co_return page;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <utility>
+#include "firn/base/invariant.h"
+#include "firn/base/try.h"
 
 namespace firn::replication::follower {
 namespace {
@@ -20,6 +22,12 @@ Task<> execute_command(metadata::Client& client, Command& command) {
 }
 
 std::uint64_t transfer_bytes_of(const Step& step) { return step.wanted ? step.wanted->size_bytes : 0; }
+
+Result<> check_body(const Plan& plan, const Step& step) {
+  TRY(FIRN_INVARIANT(step.transfers == 0 && !step.failure));
+  // Only an operator or the catch-up of a full replica may leave a version without its bytes.
+  return FIRN_INVARIANT(!step.body.hole || plan.catch_up || (step.wanted && plan.skipped == step.wanted->name));
+}
 
 }  // namespace
 
@@ -81,6 +89,7 @@ const Step* Pipeline::last_change_of(const std::string& key) const {
 
 boost::asio::awaitable<void> Pipeline::execute(std::shared_ptr<Pipeline> self, std::shared_ptr<Step> step) {
   Resources& resources = self->resources;
+  Result<> result = check_body(self->plan, *step);
   const bool shares = step->body.shared.has_value();
   std::size_t changes = 0;
   if (auto* replay = std::get_if<metadata::ReplayChanges>(&step->command)) {
@@ -91,8 +100,7 @@ boost::asio::awaitable<void> Pipeline::execute(std::shared_ptr<Pipeline> self, s
     version->body = std::move(step->body);
   }
   const auto start = [&resources](auto& command) { return execute_command(resources.services.metadata, command); };
-  Task<> task = std::visit(start, step->command);
-  Result<> result = co_await std::move(task);
+  if (result) result = co_await std::visit(start, step->command);
   if (result) {
     if (step->committed) step->committed();
     resources.changes.add(changes);

@@ -7,6 +7,7 @@
 
 #include "control/local_buckets.h"
 #include "control/site_view.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
@@ -149,6 +150,13 @@ Task<BoundBucket> begin_resync(const Services& services, const Copies& copies, c
                            .head = start.position};
   CO_TRY_LET(auto fork, fork_of(copies, theirs, resync));
   if (resync.keeps_all && !own.sync) fork = 0;
+  if (!own.sync) {
+    // The shadow will replace the replica, and only the changes after the fork are kept aside.
+    const Relation::Kind relation = metadata::relate(copies.replica, theirs).kind;
+    CO_TRY(FIRN_INVARIANT(fork || relation == Relation::Kind::equal || relation == Relation::Kind::behind));
+    const auto earlier_fork = copies.shadow ? copies.shadow->binding.fork : std::nullopt;
+    CO_TRY(FIRN_INVARIANT(!earlier_fork || (fork && *fork <= *earlier_fork)));
+  }
   CO_TRY_LET(BoundBucket shadow,
              co_await metadata::create_shadow(services.metadata, own.bucket, std::move(start), fork));
   constexpr std::string_view kReasons[]{"its change log was trimmed", "it has a newer term", "an operator requested it",

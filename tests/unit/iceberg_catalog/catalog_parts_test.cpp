@@ -1,10 +1,13 @@
 #include <gmock/gmock.h>
 
+#include <boost/json/parse.hpp>
+#include <boost/json/serialize.hpp>
 #include <future>
 #include <vector>
 
 #include "firn/base/wait_on.h"
 #include "locations.h"
+#include "publisher.h"
 #include "rest/errors.h"
 #include "turns.h"
 
@@ -63,6 +66,25 @@ TEST(Turns, PassAKeyOnInOrderAndRejectAnOverlongQueue) {
   }
   held->reset();
   runtime.stop();
+}
+
+TEST(CommitInvariants, TheUuidStaysAndNoCounterFalls) {
+  const auto table_with = [](std::string_view member, const boost::json::value& value) {
+    const boost::json::value request = boost::json::parse(R"({"schema":{"type":"struct","fields":[]}})");
+    const Creation creation{"11111111-2222-3333-4444-555555555555", "s3://b/t", 1};
+    boost::json::object document = TableMetadata::create(request.as_object(), creation)->complete_json();
+    document["format-version"] = 3;
+    document["last-sequence-number"] = 5;
+    document["next-row-id"] = 5;
+    document[member] = value;
+    return TableMetadata::parse(boost::json::serialize(document)).value();
+  };
+  const TableMetadata before = table_with("next-row-id", 5);
+  for (const std::string_view counter : {"last-sequence-number", "next-row-id"}) {
+    EXPECT_TRUE(check_successor(before, table_with(counter, 6)));
+    EXPECT_FALSE(check_successor(before, table_with(counter, 4)));
+  }
+  EXPECT_FALSE(check_successor(before, table_with("table-uuid", "99999999-2222-3333-4444-555555555555")));
 }
 
 }  // namespace

@@ -49,5 +49,17 @@ TEST(SnapshotRetention, RemovesExactlyTheSnapshotsThatNoRuleKeeps) {
   EXPECT_GT(removed, 1000U);
 }
 
+TEST(SnapshotRetention, APlanThatBreaksARefViolatesAnInvariant) {
+  ModelTable table;
+  for (int i = 0; i < 3; ++i) table.append();
+  table.set_ref("audit", "tag", 2);
+  const auto check = [&](const cleanup::ExpiryPlan& plan) { return cleanup::check_refs_kept(*table.metadata, plan); };
+  EXPECT_TRUE(check({.refs = {"audit"}, .snapshots = {1, 2}}));
+  EXPECT_FALSE(check({.snapshots = {2}}));
+  EXPECT_FALSE(check({.snapshots = {3}}));
+  EXPECT_FALSE(check({.refs = {"main"}}));
+  EXPECT_FALSE(check({.snapshots = {1}, .restore_points = {{"hour", 1}}}));
+}
+
 }  // namespace
 }  // namespace firn::iceberg::compaction

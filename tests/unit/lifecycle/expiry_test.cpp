@@ -171,6 +171,7 @@ class DueIndex : public Expiry {
     Keys keys;
     for (const DueKey& key : due()) {
       const lifecycle::KeyPlan plan(key, DueQueue::expiry, {applied, kDay}, lifecycle::Pace(kDay), machine.now_ms);
+      EXPECT_TRUE(lifecycle::check_steps(key, plan.steps(), kDayMs, machine.now_ms));
       for (const lifecycle::Step& step : plan.steps()) EXPECT_EQ(expire(step.version), std::nullopt);
       update({plan.update(machine.now_ms)});
       keys.push_back(key.key);
@@ -270,6 +271,30 @@ TEST_F(DueIndex, IsErasedWithTheRulesOrTheBucket) {
   EXPECT_EQ(machine.problem(), "");
   while (machine.apply_for<SweepState>(SweepBucket{bucket, 50}).value().more) continue;
   EXPECT_EQ(index_rows(), 0U);
+}
+
+TEST(LifecycleInvariants, AStepNeedsARuleThatSelectsItsVersionAndIsDue) {
+  DueKey key{.key = "logs/a", .versions = {{.key = "logs/a", .latest = true}}};
+  const auto accepts = [&](const lifecycle::Rule& rule) {
+    const lifecycle::Step step{.action = {.rule = &rule}, .version = expect_unchanged(key.versions[0])};
+    return lifecycle::check_steps(key, {step}, kDayMs, 2 * kDayMs).has_value();
+  };
+  EXPECT_TRUE(accepts({.filter = {.prefix = "logs/"}, .expiration_days = 1}));
+  EXPECT_FALSE(accepts({.filter = {.prefix = "tmp/"}, .expiration_days = 1}));
+  EXPECT_FALSE(accepts({.filter = {.tags = {{"class", "tmp"}}}, .expiration_days = 1}));
+  EXPECT_FALSE(accepts({.enabled = false, .expiration_days = 1}));
+  EXPECT_FALSE(accepts({.expiration_days = 3}));
+  EXPECT_FALSE(accepts({.noncurrent_expiration_days = 1}));
+
+  key.versions[0].latest = false;
+  EXPECT_TRUE(accepts({.noncurrent_expiration_days = 1}));
+  EXPECT_FALSE(accepts({.noncurrent_expiration_days = 3}));
+  EXPECT_FALSE(accepts({.noncurrent_expiration_days = 1, .newer_noncurrent_versions = 1}));
+
+  key.versions[0].latest = key.versions[0].object.delete_marker = true;
+  EXPECT_TRUE(accepts({.expired_delete_marker = true}));
+  key.versions.emplace_back();
+  EXPECT_FALSE(accepts({.expired_delete_marker = true}));
 }
 
 }  // namespace

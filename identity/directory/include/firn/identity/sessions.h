@@ -20,4 +20,8 @@ std::vector<const Entity*> claimed_groups(const View& view, const Session& sessi
 /// The client's own settings, or else the provider's.
 OidcClient client_of(const OidcProvider& provider, const std::string& id);
 
+/// The invariants of a session that the caller with the session `parent` obtains: it keeps the caller's limits, and
+/// ends when the caller's access is revoked. Errc::internal if one is violated.
+Result<> check_derived(const Session& parent, const Session& derived);
+
 }  // namespace firn::identity
