@@ -19,7 +19,7 @@ constexpr std::size_t kAvx2BlockBytes = 4 * kAvx2Bytes;
 constexpr std::size_t kWideBytes = 64;  // A register of AVX-512.
 constexpr std::size_t kWideBlockBytes = 4 * kWideBytes;
 
-/// What moves a 128-bit lane `distance_bits` further along the message, modulo P.
+/// The multipliers that advance a 128-bit lane by `distance_bits` along the message, modulo P.
 ///
 /// A lane L + H (L, the first eight bytes, holds the higher powers) stands for L * x^64 + H, so it becomes
 /// L * x^(distance+64) + H * x^distance. Multiplying two reflected 64-bit words without carries lands one bit low, that
@@ -152,7 +152,7 @@ typename Crc::Register by_folding(typename Crc::Register reg, ByteView bytes) {
   return (kCrcTables.*finish)(reg, {at, left});
 }
 
-/// What `fold_blocks` leaves of all blocks but the last bytes, one block, is then message after an empty register.
+/// `fold_blocks` reduces all full blocks to one, which is then hashed from a zero register, followed by the tail.
 template <class Crc, auto CrcKernel::* finish, std::size_t kBytes, auto fold_blocks>
 typename Crc::Register by_block_folding(typename Crc::Register reg, ByteView bytes) {
   if (bytes.size() < 2 * kBytes) return by_folding<Crc, finish>(reg, bytes);

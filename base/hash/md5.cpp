@@ -1,5 +1,5 @@
-// OpenSSL's own MD5 context is what lanes start from and come back to: its words are public, and it does what begins or
-// ends within a block. Those calls are deprecated in favour of EVP, which hides the words.
+// Lanes load their state from OpenSSL's MD5 context and store it back: its words are public, and it handles partial
+// blocks. These calls are deprecated in favour of EVP, which hides the words.
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include "firn/hash/md5.h"
 
@@ -15,7 +15,7 @@
 namespace firn {
 namespace {
 
-/// Of this machine, the widest first.
+/// The kernels that this CPU supports, widest first.
 std::vector<const Md5Kernel*> choose_kernels() {
 #ifdef __x86_64__
   __builtin_cpu_init();
@@ -94,7 +94,7 @@ class Md5Lanes {
     std::array<std::uint32_t[kMd5StateWords], kMd5LanesMax> words{};
     std::array<const std::uint8_t*, kMd5LanesMax> data;
     for (std::size_t i = 0; i < kernel.lanes; ++i) {
-      const Lane& lane = lanes_[i < used ? i : 0];  // Lanes to spare repeat the first; nobody reads what they give.
+      const Lane& lane = lanes_[i < used ? i : 0];  // Spare lanes repeat the first, and their output is ignored.
       const MD5_CTX& context = lane.state->context;
       std::ranges::copy(std::array{context.A, context.B, context.C, context.D}, words[i]);
       data[i] = reinterpret_cast<const std::uint8_t*>(lane.bytes.data());
@@ -117,7 +117,7 @@ class Md5Lanes {
   }
 
   const std::span<const Md5Kernel* const> kernels_;  // The widest first.
-  std::array<const std::uint8_t*, 8> alongside_{};   // What there is no room for is not fetched.
+  std::array<const std::uint8_t*, 8> alongside_{};   // Further addresses are not prefetched.
   std::vector<Lane> lanes_;
 };
 

@@ -304,7 +304,7 @@ std::size_t Transfer::on_header(char* bytes, std::size_t, std::size_t size, void
 void Transfer::add_header_line(std::string_view line) {
   Response& response = attempt_.response;
   if (line.starts_with("HTTP/")) {
-    response.headers.clear();  // Those of an interim response.
+    response.headers.clear();  // Drops the headers of an interim response.
   } else if (const std::size_t colon = line.find(':'); colon != std::string_view::npos) {
     response.headers.emplace_back(lower_case(line.substr(0, colon)), trimmed(line.substr(colon + 1), kWhiteSpace));
   } else if (line.empty()) {

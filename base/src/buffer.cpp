@@ -79,8 +79,8 @@ class Shelf {
   std::size_t bytes_ = 0;
 };
 
-/// What threads have no room for, so that memory that uploads stream through is not given to the system and asked back,
-/// page by page, with every chunk.
+/// The overflow of the per-thread caches. Without it, upload buffers would be returned to the OS and faulted in again
+/// for every chunk.
 class SharedShelf {
  public:
   std::byte* take(std::size_t capacity_bytes) {
@@ -189,7 +189,7 @@ void give_back(std::byte* memory, std::size_t capacity_bytes) {
   }
 }
 
-/// What HeldMemory is of, and buffers in it that were given up since.
+/// The ranges pinned by HeldMemory, and the buffers in them that were freed since.
 class Quarantine {
  public:
   void hold(ByteView memory) {
@@ -210,7 +210,7 @@ class Quarantine {
     }
     for (const MutableBytes buffer : free) give_back(buffer.data(), buffer.size());
   }
-  /// Whether it stays here for now. Whoever gives it up was told before that it is held.
+  /// Returns whether the buffer is quarantined. The caller's timeout, which precedes the free, follows the `hold`.
   bool take(MutableBytes buffer) {
     if (is_empty_.load(std::memory_order_relaxed)) return false;
     const std::lock_guard lock(mutex_);

@@ -20,7 +20,7 @@ std::byte* reserve() {
   const auto address = (reinterpret_cast<std::uintptr_t>(memory) + kHugePageBytes - 1) & ~(kHugePageBytes - 1);
   auto* const base = reinterpret_cast<std::byte*>(address);
   ::madvise(base, kArenaBytes, MADV_HUGEPAGE);
-  // After a fork, whoever writes first gets another page, and the kernel would go on with the old one.
+  // After a fork, copy-on-write would give the writer a new page while the kernel keeps using the old one.
   ::madvise(base, kArenaBytes, MADV_DONTFORK);
   return base;
 }

@@ -12,7 +12,7 @@
 namespace firn {
 namespace {
 
-constexpr std::size_t kHmacBlockBytes = 64;  // Of SHA-1 and SHA-256 alike.
+constexpr std::size_t kHmacBlockBytes = 64;  // For both SHA-1 and SHA-256.
 constexpr std::size_t kAlgorithms = 4;
 
 /// Fetched once: OpenSSL 3 looks an algorithm up by name again in every init otherwise, which costs more than hashing a

@@ -68,7 +68,7 @@ spdlog::sinks::ringbuffer_sink_mt& history() {
   return *instance;
 }
 
-/// Of the control character that the text begins with; 0: it begins with another.
+/// The length of the control character at the start of `text`. 0 if there is none.
 std::size_t control_bytes(std::string_view text) {
   const auto first = static_cast<unsigned char>(text.front());
   if (first < 0x20 || first == 0x7F) return 1;

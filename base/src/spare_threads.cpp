@@ -87,7 +87,7 @@ void start_thread() {
   }
 }
 
-/// Destructors of what is static would wait for threads that hang, and pull things from under those that go on.
+/// Skips static destructors, which would wait for hung threads and destroy objects that running threads use.
 void end_amid_calls(int status, void*) {
   {
     const std::lock_guard lock(pool().mutex);
@@ -104,7 +104,7 @@ void run_on_spare_thread(std::function<void()> call) {
   std::unique_lock lock(all.mutex);
   all.calls.push_back(std::move(call));
   const bool has_thread = all.calls.size() <= all.idle;
-  lock.unlock();  // Before: whoever wakes takes it.
+  lock.unlock();  // Before notifying: the woken thread needs the lock.
   if (has_thread) {
     all.wake.notify_one();
     return;
@@ -144,7 +144,7 @@ std::vector<bool> call_drives(std::vector<std::function<void()>> calls, std::chr
     run_on_spare_thread([waiting, i, call = std::move(calls[i])]() mutable {
       ++waiting->begun;
       call();
-      call = nullptr;  // What it owned is gone before anybody goes on.
+      call = nullptr;  // Destroy the captures before the caller resumes.
       std::unique_lock lock(waiting->mutex);
       waiting->returned[i] = true;
       const bool last = --waiting->left == 0;

@@ -131,7 +131,7 @@ bool may_hold_rollout(NodeId own, const Heartbeats& heartbeats) {
     ++serving;
     holding_above += heartbeat->unsettled && node > own ? 1 : 0;
   }
-  // A node that reaches nobody cannot serve in the place of the others.
+  // An isolated node cannot take over from the others.
   return responding == 0 || holding_above < serving / 2;
 }
 

@@ -176,7 +176,7 @@ Task<> Fsck::compare(DriveWalk& walk, Window& window) {
   co_return co_await extra_records(walk, window);
 }
 
-/// Whatever comes before `key` was not asked for.
+/// Skips the records before `key`, and notes them as unexpected.
 Task<> Fsck::pass_over(DriveWalk& walk, const Window& window, const volume::RecordKey& key) {
   CO_TRY_LET(const auto* seen, co_await walk.peek());
   while (seen != nullptr && seen->key < key) {
@@ -203,7 +203,7 @@ Task<> Fsck::record_missing(const DriveWalk& walk, Window& window, const metadat
   const auto map = parts_.volumes.map();
   const auto* set = map->find_set(extent.set);
   const auto* newest = find_set(recorded, extent.set);
-  // Where its places have changed since, it may be where nobody has looked.
+  // If the set has changed since, the record may be on a drive that was not checked.
   const bool expected = newest != nullptr && newest->epoch == set->epoch && map->is_in(walk.index()) &&
                         set->members[key.shard] == walk.index();
   if (!expected) co_return Unit{};
@@ -214,8 +214,8 @@ Task<> Fsck::record_missing(const DriveWalk& walk, Window& window, const metadat
   co_return Unit{};
 }
 
-/// On the drive, or on the one that the shard moves from; where that one is out or does not answer nothing is said. It
-/// is asked first: what was on it and is not any more has come to the drive before.
+/// Looks for the record on the drive and on the source of a move. Nothing is reported if the source is out or does not
+/// respond. The source is checked first, because a record leaves it only after reaching the target.
 Task<bool> Fsck::is_there(const DriveWalk& walk, SetId set, volume::RecordKey key) {
   const auto map = parts_.volumes.map();
   if (const auto source = map->find_set(set)->moves_from(key.shard)) {
@@ -227,8 +227,8 @@ Task<bool> Fsck::is_there(const DriveWalk& walk, SetId set, volume::RecordKey ke
   co_return co_await holds(walk.service(), key);  // Written again, or moved, meanwhile.
 }
 
-/// Records that the window does not ask for. Those of extents that are held are on their way to be right: written by a
-/// repair, or left where the extent's place was before; when the extent goes, they go.
+/// Handles records that the window does not expect. Records of referenced extents are harmless: a repair wrote them, or
+/// a move left them behind. They are deleted with the extent.
 Task<> Fsck::extra_records(DriveWalk& walk, const Window& window) {
   auto records = std::exchange(walk.extra, {});
   std::erase_if(records, [&](const auto& record) { return window.extents.contains(record.key.extent); });
@@ -242,7 +242,7 @@ Task<> Fsck::extra_records(DriveWalk& walk, const Window& window) {
   for (const auto& record : records) {
     while (extents[at] != record.key.extent) ++at;
     if (needed[at]) continue;
-    // What was freed is first removed and then forgotten, perhaps since it was listed.
+    // A freed extent is deleted before it leaves the queue. Both may have happened since the listing.
     const auto still = co_await walk.service().read(record.key, {});
     if (still.code() == Errc::not_found) continue;
     ++report_.orphaned_records;
@@ -255,7 +255,7 @@ Task<> Fsck::extra_records(DriveWalk& walk, const Window& window) {
   co_return Unit{};
 }
 
-/// What is missing is put on the list of repair, and counted as unreadable where too little is left.
+/// Queues missing shards for repair, and counts extents with too few shards as unreadable.
 Task<> Fsck::settle(const Window& window) {
   const auto map = parts_.volumes.map();
   std::vector<metadata::DegradedExtent> marked;
@@ -272,7 +272,7 @@ Task<> Fsck::settle(const Window& window) {
     const erasure::ShardMask missing = found == window.missing.end() ? 0 : found->second;
     const erasure::ShardMask gone = extent.missing | missing | map->shards_out(*set);
     if (std::popcount(gone) <= set->shape.parity) continue;
-    // A drive that is out may still answer, and a record be whole in other stripes: only reading tells.
+    // A drive that is out may still respond, and a shard may be intact in other stripes. Only a read is conclusive.
     const volume::ExtentPart part{id, extent.set, extent.extent_bytes, {0, extent.extent_bytes}};
     const auto bad = co_await parts_.volumes.verify(part);
     if (bad && std::popcount(*bad) <= set->shape.parity) continue;

@@ -62,7 +62,7 @@ Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& que
     CO_TRY(co_await note_absences());
     const std::size_t count = removed.size();
     const auto dropped = co_await metadata.drop_freed(std::move(removed), map->version);
-    // A drive that was out may have come in and been swept while these were still on the list: it is told now.
+    // A drive may have been marked in and swept while these were still queued. Repeat, so that it gets the removals.
     if (dropped.code() == Errc::conditional_request_conflict) co_return context_.volumes.map()->version != map->version;
     CO_TRY(dropped);
     reclaimed_ += count;
@@ -95,7 +95,7 @@ bool Reclaimer::is_long(const Absence& absence) const {
   return context_.clock.steady_now() - absence.since >= options_.absence_patience;
 }
 
-/// Those that are out for long may miss what is dropped next.
+/// Schedules a sweep of drives that have been out for long, since they may miss the next removals.
 Task<> Reclaimer::note_absences() {
   const auto absences = absences_;  // A copy: drives may return meanwhile.
   for (const auto& [drive, absence] : absences) {
@@ -129,7 +129,7 @@ Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& fre
 
 Task<std::vector<std::uint64_t>> Reclaimer::remove(Due due, Walk& walk) {
   const auto untold = co_await context_.volumes.remove(std::move(due.extents));
-  if (!untold.sets.empty() && !std::exchange(walk.warned, true)) {  // Those that follow would say the same.
+  if (!untold.sets.empty() && !std::exchange(walk.warned, true)) {  // Warn once per pass.
     log::warn("garbage collection: extents could not be removed:{}", untold.why);
   }
   walk.blocked.insert(untold.sets.begin(), untold.sets.end());

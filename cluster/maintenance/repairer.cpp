@@ -63,7 +63,7 @@ Task<jobs::Outcome> Repairer::step(jobs::Run& run) {
   const Result<bool> walked = co_await repair_degraded();
   const bool progressed = recorded.value_or(false) || walked.value_or(false);
   failing_ = std::exchange(failed_in_step_, {}).size();
-  // A long list of what nobody can repair yet is not walked all the time.
+  // Avoids constantly rescanning a long list of extents that cannot be repaired yet.
   const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.steady_now() - begun);
   if (!progressed) co_await run.pause(std::min(kLookShare * took, kFruitlessPauseMax));
   repairing_ = false;
@@ -188,7 +188,7 @@ boost::asio::awaitable<bool> Repairer::repair_together(Extents extents, bool is_
       background_pause(std::exchange(spent_bytes_, 0), options_.bytes_per_second, context_.clock.steady_now() - begun,
                        is_urgent ? nullptr : options_.yields_to));
   if (pause.count() > 0) co_await run_->pause(pause);
-  // The list may take days, and what was reported is lost with this process. Refused ones wait for the next step.
+  // The pass may take days, and reports are only in memory. Rejected reports wait for the next step.
   (void)co_await record_reports();
   co_return std::ranges::find(repaired, true) != repaired.end();
 }
@@ -221,7 +221,7 @@ Task<bool> Repairer::still_degraded(ExtentId extent) {
   co_return !next.empty() && next.front().extent == extent;
 }
 
-/// Drives forget an extent once. What repair appended after that would stay for ever.
+/// A freed extent is deleted from the drives only once, so records that repair appended afterwards would leak.
 Task<> Repairer::forget_removed() {
   if (removed_.empty()) co_return Unit{};
   std::vector<ExtentId> asked;
@@ -257,7 +257,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
                                 .range = {.offset = 0, .length = extent.extent_bytes}};
   const SetEpoch epoch = epoch_of(extent.set);
   const auto repaired = co_await on_worker(context_.runtime, context_.volumes.repair(part, extent.missing));
-  // What can't be rebuilt is read all the same; where no drive takes a shard, that ends with the first stripe.
+  // A failed rebuild still reads the extent. If no drive accepts a shard, it stops after the first stripe.
   const bool refused = repaired && *repaired == 0;
   spent_bytes_ += refused ? std::min(extent.extent_bytes, kStripeBytes) : extent.extent_bytes;
   CO_TRY_LET(const bool degraded, co_await still_degraded(extent.extent));
@@ -268,7 +268,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
   if (!repaired) CO_TRY(co_await record_unreadable(part, extent.missing, repaired.error().code));
   CO_TRY_LET(const erasure::ShardMask good, repaired);
   if (good == 0) co_return error(Errc::corrupt, "no shard could be rebuilt");
-  // Refused where another drive, which owes all of it, has taken the place of one that was found good.
+  // Rejected if a drive that was found good has since been replaced by one without the shard.
   const std::vector<metadata::GoodShards> list(1, {.extent = extent.extent, .epoch = epoch, .shards = good});
   CO_TRY(co_await context_.metadata.mark_good(list));
   run_->set_progress({.done = ++repaired_ - repaired_before_step_});

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::size_t kBucketsAtOnce = 1'000;
 
-/// Of a hundred thousand objects with names of usual length. Results of jobs stay in memory, and travel as one answer.
+/// About 100,000 typical object names. Job results stay in memory, and are sent in one response.
 constexpr std::size_t kNamesBytesMax = 8 << 20;
 
 using Extents = std::vector<ExtentId>;  // In order.

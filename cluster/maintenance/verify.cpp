@@ -35,8 +35,8 @@ Task<erasure::ShardMask> bad_shards(const Clients& clients, const metadata::Degr
   co_return needed[0] ? (erasure::ShardMask{1} << shards) - 1 : 0;
 }
 
-/// One extent's shards against each other. What is bad is recorded, so that repair does it. A drive that is out is
-/// counted by that: recording its shards too would rebuild all of it when it comes back.
+/// Cross-checks one extent's shards and queues bad ones for repair. Shards on a drive that is out are not queued, or
+/// the entire drive would be rebuilt when it returns.
 Task<> verify_extent(const Clients& clients, metadata::DegradedExtent extent, ExtentsVerified& verified) {
   const auto map = clients.volumes.map();
   const auto* set = map->find_set(extent.set);

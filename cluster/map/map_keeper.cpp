@@ -108,7 +108,7 @@ Task<> MapKeeper::record(const std::function<void(MapChange&)>& changes) {
   if (!after) co_return Unit{};
   auto recorded = co_await parts_.metadata.put_cluster_map(*after);
   if (!recorded) {
-    // An outcome that is not known, or a change by somebody else: what is recorded now decides what is left to do.
+    // The outcome is unknown, or there was a concurrent change. Reload the map to see what remains to be done.
     auto newest = co_await parts_.metadata.cluster_map();
     if (newest && newest->version > current_.version) adopt(*std::move(newest));
     co_return std::move(recorded).error();
@@ -122,11 +122,11 @@ void MapKeeper::note(metadata::MapRecord map) {
 }
 
 void MapKeeper::adopt(metadata::MapRecord map) {
-  // One's own change may come back as noted before it is answered.
+  // The notification of this node's own change may arrive before its response.
   if (map.version <= current_.version || !gate_.enter()) return;
   metadata::MapRecord before = std::exchange(current_, std::move(map));
   install(current_);
-  // Not awaited: a drive that is slow or hangs must not hold up the next change, which may be that it is put out.
+  // Not awaited: a slow or hung drive must not delay the next change, which may mark it out.
   boost::asio::co_spawn(parts_.runtime.io(0), raise_epochs(std::move(before), current_),
                         boost::asio::detached);  // stop() waits at the gate.
 }

@@ -24,7 +24,7 @@ bool another_stops(const std::vector<Hello>& hellos, NodeId node) {
       hellos, [node](const Hello& hello) { return hello.node != node && (hello.closing || hello.leaving); });
 }
 
-/// Of every node that has drives in: one that does not answer may be writing.
+/// Checks every node with a drive that is in. A node that does not respond may still be writing.
 bool writes_ended(const metadata::MapRecord& map, const std::vector<Hello>& hellos, std::uint64_t version) {
   return std::ranges::all_of(map.drives, [&](const metadata::DriveRecord& drive) {
     if (drive.out) return true;

@@ -76,7 +76,7 @@ void read_shape(JsonFields& fields, Hello& hello) {
   hello.shape = *shape;
 }
 
-/// What nodes of the first release don't say.
+/// Reads the fields that the first release does not send.
 void read_later(JsonFields& fields, Hello& hello) {
   if (fields.has("closing")) hello.closing = fields.flag("closing");
   if (fields.has("writes_since")) hello.writes_since = fields.number("writes_since", UINT64_MAX);

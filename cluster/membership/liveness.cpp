@@ -8,7 +8,7 @@
 namespace firn::server {
 namespace {
 
-/// What the node says of the drive in this place, if that is the one the map means and it is well; else null.
+/// The node's report of this drive, if it has the UUID in the map and is healthy. Otherwise null.
 const Hello::Drive* find_well(const Hello& hello, const metadata::DriveRecord& record) {
   const auto found = std::ranges::find_if(hello.drives, [&](const Hello::Drive& drive) {
     return drive.index == record.index && drive.uuid == record.uuid && drive.well;
@@ -135,14 +135,14 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     if (found == nodes_.end()) continue;  // Not of this node's list: another may know better.
     const auto& last = found->second.last;
     const bool heard = well(node, now);
-    if (heard && !last) continue;  // Not heard since this node leads, but for no long time either.
+    if (heard && !last) continue;  // No heartbeat since this node became leader, but not timed out yet.
     if (heard && last->leaving) {
       if (!drive.out && may_leave(node, now)) changes.out.push_back(drive.index);
       continue;
     }
     const Hello::Drive* const said = heard ? find_well(*last, drive) : nullptr;
     const bool in = said != nullptr;
-    // With the change that puts it in, so that no drive takes part whose size nobody knows.
+    // Recorded in the change that marks the drive in, so that no drive of unknown size is used.
     const std::uint64_t capacity = in ? noted_capacity(drive.capacity_bytes, said->capacity_bytes) : 0;
     const bool is_deferred = now < resizing_until_ && drive.capacity_bytes != 0;
     if (in && capacity != drive.capacity_bytes && !is_deferred) changes.capacities.emplace_back(drive.index, capacity);

@@ -21,7 +21,7 @@ namespace {
 using Answers = std::map<NodeId, Result<Hello>>;
 static_assert(config::kMetadataGroupsMax == metadata::kGroupsMax);
 
-/// A node that is there answers within milliseconds.
+/// A live node responds within milliseconds.
 constexpr std::chrono::milliseconds kHelloDeadline{1'000};
 /// Between questions while a cluster forms: people watch.
 constexpr std::chrono::milliseconds kFormingPause{200};
@@ -79,7 +79,7 @@ void Cluster::reach(NodeId id) {
 
 Result<> Cluster::listen() {
   metadata::PeerTransport::Options options;
-  options.identity = identity();  // Of no cluster yet.
+  options.identity = identity();  // Without a cluster id yet.
   options.host = options_.listen_host;
   options.port = port_of(options_.cluster.nodes[own().value - 1], options_.cluster.metadata_port_offset);
   options.hello = [this](NodeId from, std::string request) { return answer(from, std::move(request)); };
@@ -141,7 +141,7 @@ void Cluster::allow_founding() {
   facts_.founds = true;
 }
 
-/// What a node of the cluster says of itself is looked at when it is asked in its turn; one that is not is noted.
+/// The heartbeat of a non-member is recorded here. A member's state is read when this node polls it.
 Task<std::string> Cluster::answer(NodeId from, std::string request) {
   // Else one that lost its metadata could take this node, too, for new, and begin another cluster.
   if (!surveyed_.load()) co_return error(Errc::drive_unreachable, "is looking at its drives");
@@ -344,7 +344,7 @@ void Cluster::follow(const metadata::MapRecord& map) {
   }
   for (const NodeId id : change.retired) {
     log::info("node {} is retired", id.value);
-    // It is still heard on metadata, so that it learns of it.
+    // The metadata connection stays, so that the node learns of its removal.
     if (auto* drives = reaching_.load(); drives && id != own()) drives->remove(id);
   }
 }

@@ -117,7 +117,7 @@ Task<> Controller::admit_joining_nodes() {
   Cluster& cluster = *node_.cluster;
   Reconciler& reconciler = parts_.reconciler;
   const bool recovered = was_recovered(node_.keeper.current());
-  // Its own drives first: until others raise the highest number, an added drive can be told from a retired one.
+  // Own drives first: an added drive is distinguishable from a retired one only until others raise the highest index.
   if (recovered) CO_TRY(co_await reconciler.readmit(cluster.hello(cluster.own())));
   for (const auto& hello : cluster.newcomers()) {
     if (recovered && !hello.formatted.empty()) {

@@ -54,7 +54,7 @@ Result<bool> leads_here(const std::string& host) {
   return false;
 }
 
-/// Sockets on :: take both families, unless this machine has no IPv6 or was told to keep them apart (bindv6only).
+/// A socket on :: accepts both address families, unless the host has no IPv6 or sets bindv6only.
 std::string all_addresses() {
   int apart = 1;
   socklen_t size = sizeof apart;

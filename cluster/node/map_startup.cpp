@@ -50,7 +50,7 @@ void mark_in_or_out(MapChange& change, const metadata::MapRecord& map, const Dri
   }
 }
 
-/// Failures were not routed to the keeper until it had started.
+/// Drive failures before the MapKeeper started were not reported to it.
 void mark_fenced_out(const NodeServices& node) {
   for (const auto& [index, drive] : node.drives.local()) {
     if (drive->fenced()) node.keeper.put_out(index, error(Errc::drive_out, "failed during startup"));

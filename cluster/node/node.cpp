@@ -226,7 +226,7 @@ void Node::make_reconciler() {
 /// Idempotent.
 Task<> Node::start_store() {
   CO_TRY_LET(const Uuid id, co_await gateway_id(*services_));
-  if (store_) store_->stop();  // Of an earlier attempt.
+  if (store_) store_->stop();  // Left from an earlier attempt.
   store_ = std::make_unique<objects::Store>(
       metadata_->client(), *volumes_,
       objects::Store::Options{

@@ -86,8 +86,8 @@ Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbea
   co_return co_await find_stop_obstacle(node, heartbeats, map, question);
 }
 
-/// One attempt. A node first claims the turn in its heartbeat, and then checks again. Of two nodes that do so at once,
-/// at least one sees the other's claim.
+/// One attempt. A node first claims the turn in its heartbeat, and then checks again. If two nodes do so at once, at
+/// least one sees the other's claim.
 ///
 /// `others_stayed` is the last time at which another node was seen to stay.
 Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {

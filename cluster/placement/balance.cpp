@@ -161,7 +161,7 @@ class Balancer {
            on_drive(set, drive) > domain.most_on_a_drive;
   }
 
-  /// Of a set with too many shards in one place, one goes from the fullest of these drives.
+  /// If a set has too many shards in one zone, domain or drive, moves one off the fullest drive involved.
   bool spread_out() {
     for (std::size_t set = 0; set < members_.size(); ++set) {
       if (busy_[set]) continue;
@@ -204,7 +204,7 @@ class Balancer {
     return best;
   }
 
-  /// The shortest chain of drives from `source` to one that has more than one shard less of what it should have.
+  /// The shortest chain of drives from `source` to a drive whose excess is lower by more than one shard.
   std::vector<std::size_t> find_chain(std::size_t source) const {
     std::vector<std::size_t> before(drives_.size(), kNone);
     std::vector<std::size_t> edge{source};
@@ -267,7 +267,7 @@ class Balancer {
   const std::vector<PlacementDrive>& drives_;
   const std::uint64_t seed_;
   const Spread spread_;
-  std::vector<std::vector<std::size_t>> members_;  // By set: drives by shard; kNone for one that is not among them.
+  std::vector<std::vector<std::size_t>> members_;  // Drives by set and shard. kNone if not in `drives_`.
   std::vector<SetId> ids_;
   std::vector<bool> busy_, wants_own_drives_;
   std::vector<std::size_t> places_;                // By drive.

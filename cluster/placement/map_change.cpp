@@ -14,7 +14,7 @@ namespace {
 /// So that a drive that is lost is rebuilt from, and to, nearly all others.
 constexpr std::size_t kClusterSetsMin = 64;
 constexpr std::size_t kSetsPerDrive = 4;
-/// That take new extents at a time in a cluster, if there can be so many: enough for all drives to have some.
+/// The target minimum of open sets in a cluster: enough for every drive to get writes.
 constexpr std::ptrdiff_t kOpenSetsMin = 8;
 
 std::string drive_domain_name(DriveIndex drive) { return "drive-" + std::to_string(drive.value + 1); }
@@ -170,7 +170,7 @@ MapChange::MapChange(metadata::MapRecord before, std::uint32_t feature_level)
 }
 
 metadata::DriveRecord* MapChange::find(DriveIndex drive) {
-  return const_cast<metadata::DriveRecord*>(find_drive(map_, drive));  // Of a map of its own.
+  return const_cast<metadata::DriveRecord*>(find_drive(map_, drive));  // Safe: `map_` is not const.
 }
 
 void MapChange::put_out(DriveIndex drive) {
@@ -221,7 +221,7 @@ void MapChange::replace(DriveIndex drive, const Uuid& uuid) {
   record->capacity_bytes = 0;
   for (auto& set : map_.sets) {
     for (auto& move : set.moves) {
-      // What its predecessor took is not here: a commit that counts on it must say that it is missing.
+      // The replacement has none of the old drive's shards, so a commit that relies on one must record it as missing.
       if (!move.done && move.from == drive) move.from_uuid = uuid;
     }
     // Nor is what had moved to it.
@@ -243,8 +243,8 @@ std::optional<metadata::MapRecord> MapChange::finish() {
   return map_;
 }
 
-/// To drives that have returned, from those that stood in for them. What these took meanwhile is all that has to move,
-/// where a move that went on would take everything along, and back again.
+/// Moves slots from substitute drives back to drives that have returned. Only the shards written meanwhile must move,
+/// whereas finishing the move would copy everything there and back.
 void MapChange::give_places_back() {
   if (returned_.empty()) return;
   const auto map = to_cluster_map(map_);
@@ -282,7 +282,7 @@ bool MapChange::open_or_form_sets(const std::set<DriveIndex>& without) {
   return opened;
 }
 
-/// Where nodes are of different sizes, a few sets may do without one that is away: all writes would go to their drives.
+/// With nodes of unequal size, only a few sets may avoid a node that is down. All writes would go to their drives.
 bool MapChange::few_are_open() const {
   const auto wide = std::ranges::count(map_.sets, false, &metadata::SetRecord::stopgap);
   return spans_nodes(map_) &&
@@ -295,8 +295,8 @@ bool MapChange::may_serve(const metadata::SetRecord& set, const std::optional<er
 }
 
 bool MapChange::open_best_sets(const std::set<DriveIndex>& without) {
-  // Width first: an extent on a set of four drives bears the loss of fewer of them for ever, one that lacks a shard on
-  // a set of six only until repair. The same of nodes, before drives, and of zones before these.
+  // Width ranks first: an extent on four drives permanently tolerates fewer failures, but an extent on six with a
+  // missing shard only until repair. Width counts zones, then nodes, then drives.
   struct Rank {
     bool has_own_coding = false;
     Width width;
@@ -323,7 +323,7 @@ bool MapChange::open_best_sets(const std::set<DriveIndex>& without) {
     set.open = best && rank(set) == best;
     wide += set.open && !set.stopgap ? 1 : 0;
   }
-  // Those formed in need lie on some of the drives alone, and would fill them first.
+  // Temporary sets cover only some drives, and would fill them first.
   for (auto& set : map_.sets) set.open &= !set.stopgap || wide < kOpenSetsMin;
   return best.has_value();
 }
@@ -339,7 +339,7 @@ void MapChange::form_missing_sets(const std::set<DriveIndex>& without) {
   const bool some = has_sets_without(without, Bears::node);
   if (some && (!zoned || has_sets_without(without, Bears::zone))) return;
   auto before = map_.sets;
-  // The zones that are left may be too few: each look would then add sets no better than those that are there.
+  // If too few zones remain, each pass would otherwise add sets that are no better than the existing ones.
   const auto enough = [&] { return has_sets_without(without, some ? Bears::zone : Bears::node); };
   if (form_sets(without, enough) && (!some || enough())) {
     // A shard slot that moves raises its set's epoch.
@@ -350,7 +350,7 @@ void MapChange::form_missing_sets(const std::set<DriveIndex>& without) {
   }
 }
 
-/// Whose drives are all in.
+/// Considers only sets whose drives are all in.
 std::vector<SetId> MapChange::sets_without(const std::set<DriveIndex>& without, Bears loss_of) const {
   const auto map = to_cluster_map(map_);
   const auto can_take = [&](DriveIndex drive) { return map.is_in(drive) && !without.contains(drive); };
@@ -370,7 +370,8 @@ bool MapChange::has_sets_without(const std::set<DriveIndex>& without, Bears loss
   return std::ssize(sets_without(without, loss_of)) >= kOpenSetsMin;
 }
 
-/// As few as do, and some for each drive: those of a need before, as far as they can do without these, and new ones.
+/// Provides the fewest sets that suffice and use every drive. Reuses earlier temporary sets that can avoid `without`,
+/// then creates new ones.
 bool MapChange::form_sets(const std::set<DriveIndex>& without, const std::function<bool()>& enough) {
   const auto shape = shape_for_outage(map_, without, feature_level_);
   if (!shape) return false;

@@ -1,4 +1,4 @@
-// What MapChange does when a cluster grows, shrinks, or moves shards.
+// The MapChange operations for growing and shrinking a cluster, and for moving shards.
 #include <algorithm>
 
 #include "firn/placement/map_change.h"
@@ -11,8 +11,7 @@ metadata::MoveRecord* find_move(metadata::SetRecord& set, std::uint8_t shard) {
   return found == set.moves.end() ? nullptr : &*found;
 }
 
-/// In place of the identity of a drive that nothing is expected of any more: what an earlier epoch's writer left there
-/// counts as missing.
+/// Replaces the UUID of a lost drive, so that shards written to it in an earlier epoch count as missing.
 constexpr Uuid kNobody{};
 
 /// More drives than a cluster gains between a backup and its restore.
@@ -21,7 +20,7 @@ constexpr std::uint32_t kSkippedDriveNumbers = 1'000;
 }  // namespace
 
 metadata::SetRecord* MapChange::find(SetId set) {
-  return const_cast<metadata::SetRecord*>(find_set(map_, set));  // Of a map of its own.
+  return const_cast<metadata::SetRecord*>(find_set(map_, set));  // Safe: `map_` is not const.
 }
 
 metadata::NodeRecord& MapChange::node_record(NodeId node) {
@@ -38,7 +37,7 @@ bool MapChange::move_place(SetId id, std::uint8_t shard, DriveIndex to) {
   const auto* source = find(set->members[shard]);
   if (source == nullptr || source->index == to || target->out) return false;
   auto* move = find_move(*set, shard);
-  // What is under way lies on two drives, and a map names no third.
+  // A moving shard is on two drives, and the map cannot record a third.
   const bool back = move != nullptr && move->from == to && move->from_uuid != kNobody;
   if (move != nullptr && !move->done && !back) return false;
   const metadata::MoveRecord record{shard, source->index, source->uuid, false};

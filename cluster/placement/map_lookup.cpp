@@ -45,7 +45,7 @@ bool is_being_given_up(const metadata::SetRecord& set, std::uint8_t shard, Drive
 bool can_be_read(const metadata::MapRecord& map, const metadata::SetRecord& set, std::size_t shard) {
   const auto move = std::ranges::find(set.moves, shard, &metadata::MoveRecord::shard);
   const bool moves = move != set.moves.end() && !move->done;
-  if (moves && move->from_uuid == Uuid{}) return false;  // Given up, and not listed yet.
+  if (moves && move->from_uuid == Uuid{}) return false;  // Declared lost, and not queued for repair yet.
   return is_in(map, moves ? move->from : set.members[shard]);
 }
 

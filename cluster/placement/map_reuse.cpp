@@ -1,4 +1,4 @@
-// What MapChange does so that a cluster's sets stay few: those that were formed in need serve in the next need, too.
+// The MapChange operations that limit the number of sets by reusing temporary sets in later outages.
 #include <algorithm>
 #include <optional>
 #include <tuple>
@@ -14,8 +14,8 @@ constexpr std::size_t kUnmatched = SIZE_MAX;
 /// A set that is to do without the drives that are gone. By shard, as numbers of drives:
 struct Draft {
   const metadata::SetRecord* set = nullptr;
-  std::vector<std::size_t> takes;  // Who takes new records.
-  std::vector<std::size_t> keeps;  // Who else may hold older ones.
+  std::vector<std::size_t> takes;  // The drive that receives new records.
+  std::vector<std::size_t> keeps;  // Another drive that may hold older ones.
   std::vector<std::size_t> homeless;
   std::size_t turned = 0;  // Moves under way that turn round.
 };
@@ -30,7 +30,7 @@ class Reuse {
         spread_(drives_, shape),
         load_(drives_.size()) {}
 
-  /// Up to so many, those first for which the fewest drives have to stand in. The places of `serving` stay.
+  /// Chooses up to `count` sets, preferring those that need the fewest substitute drives. The slots of `serving` stay.
   std::vector<Draft> choose(std::size_t count, const std::set<SetId>& serving) {
     std::vector<Draft> sets, chosen;
     for (const auto& set : map_.sets) {
@@ -60,7 +60,7 @@ class Reuse {
     return without;
   }
 
-  /// Those that are gone as if they were to leave: neither is given anything.
+  /// Treats the drives in `gone` as draining, so that they receive no shards.
   static std::vector<PlacementDrive> drives_by_use(const metadata::MapRecord& map, const std::set<DriveIndex>& gone) {
     auto drives = map.drives;
     for (auto& drive : drives) drive.leaving |= gone.contains(drive.index);
@@ -91,7 +91,7 @@ class Reuse {
       draft.takes.push_back(member);
       draft.keeps.push_back(from);
     }
-    // What is on a drive that leaves stays there for now, and counts for its node and zone.
+    // A shard on a draining drive stays there for now, and counts for its node and zone.
     const auto well_placed = [&](std::size_t drive) {
       return drive == kUnmatched || drives_[drive].leaving || fits(draft, drive);
     };
@@ -156,7 +156,7 @@ class Reuse {
 
 }  // namespace
 
-/// Has up to `count` sets of a need before do without these drives and those that are out. Tells how many do.
+/// Adapts up to `count` earlier temporary sets to avoid `without` and drives that are out. Returns how many now do.
 std::size_t MapChange::reuse_sets(const std::set<DriveIndex>& without, erasure::Shape shape, std::size_t count) {
   const auto before = map_;
   Reuse reuse(before, without, shape);

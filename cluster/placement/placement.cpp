@@ -44,7 +44,7 @@ class Placer {
     ++set_;
     std::vector<std::size_t> chosen;
     for (std::size_t shard = 0; shard < shape_.total(); ++shard) chosen.push_back(choose());
-    // Who has the fewest data shards for what it carries gets the first, and those are the data shards.
+    // The data shards come first, and go to the drives with the lowest share of data shards.
     std::ranges::stable_sort(chosen, {}, [this](std::size_t drive) { return data_order(drive); });
     std::vector<DriveIndex> members;
     for (std::size_t shard = 0; shard < chosen.size(); ++shard) {
@@ -60,7 +60,7 @@ class Placer {
   struct Load {
     std::uint64_t weight = 0;
     std::uint64_t shards = 0;  ///< Over all sets so far.
-    std::size_t in_set = 0;    ///< Of the set being placed.
+    std::size_t in_set = 0;    ///< Shards of the set being placed.
     /// By weight, so that a node with more drives, or larger ones, carries more.
     std::uint64_t relative() const { return shards * kScale / weight; }
     void add() { ++shards, ++in_set; }
@@ -68,7 +68,7 @@ class Placer {
   struct Drive {
     DriveIndex index;
     Load load;
-    std::uint64_t data_shards = 0;  ///< Of its shards.
+    std::uint64_t data_shards = 0;  ///< How many of its shards are data shards.
   };
 
   Load& node_of(std::size_t drive) { return nodes_[spread_.domain_of[drive]]; }
@@ -78,8 +78,8 @@ class Placer {
     return mixed(seed_ ^ mixed(set_ * 0x10001 + std::uint64_t{drives_[drive].index.value}));
   }
 
-  /// The place that spreads the set furthest; of these, on whoever carries the least; of these, by chance, so that each
-  /// drive shares sets with many others.
+  /// Chooses the drive that spreads the set widest. Ties go to the least loaded, and then at random, so that each drive
+  /// shares sets with many others.
   std::size_t choose() {
     const auto order = [this](std::size_t i) {
       const Load &zone = zone_of(i), &node = node_of(i), &drive = drives_[i].load;

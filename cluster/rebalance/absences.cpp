@@ -43,7 +43,7 @@ Absences::Time Absences::postpone(const metadata::MapRecord& map, std::vector<Pl
     std::vector<DriveIndex> holders{set.members[planned.shard]};
     for (const auto& move : set.moves) {
       if (move.shard != planned.shard || move.done) continue;
-      if (move.from_uuid == Uuid{}) return false;  // Given up already, by a leader that did not end it.
+      if (move.from_uuid == Uuid{}) return false;  // An earlier leader already declared it lost.
       holders.push_back(move.from);
     }
     Time due = Time::min();

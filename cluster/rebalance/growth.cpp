@@ -26,8 +26,8 @@ std::vector<PlacementDrive> balance_drives(const metadata::MapRecord& map, const
   return placed;
 }
 
-/// One from and to drives that are both out never ends, and nothing is left to wait for: the shard is given up like any
-/// other of a drive that leaves and is out.
+/// A move between two drives that are both out can never finish. Its shard is declared lost, like any shard of a
+/// draining drive that is out.
 bool goes_on(const metadata::MapRecord& map, const metadata::SetRecord& set, const metadata::MoveRecord& move) {
   return !move.done && (is_in(map, move.from) || is_in(map, set.members[move.shard]));
 }
@@ -79,7 +79,7 @@ class Starter {
     }
   }
 
-  /// Of a plan, what may begin now: one shard of a set at a time, so that it is spread well whichever has moved.
+  /// Adds the moves that may start now: one shard per set at a time, so that the set is well spread after any of them.
   void add(const std::vector<PlannedMove>& plan, GrowthStep& step) {
     for (const auto& move : plan) {
       if (!touched_.insert(move.set).second) continue;
@@ -129,7 +129,7 @@ std::size_t nodes_that_stay(const metadata::MapRecord& map, const std::vector<Dr
   return nodes.size();
 }
 
-/// Sets of which more shards lie in one place than may be lost. One that is under way lies where it comes from.
+/// Counts the sets with more than m shards in one domain or zone. A moving shard counts at its source.
 std::size_t sets_in_one(const metadata::MapRecord& map, std::string metadata::DriveRecord::* place) {
   return static_cast<std::size_t>(std::ranges::count_if(map.sets, [&](const metadata::SetRecord& set) {
     auto holders = set.members;

@@ -10,7 +10,7 @@
 namespace firn::server {
 namespace {
 
-/// Of the log. What is proposed waits until the new leader has the rest.
+/// In log entries. Proposals wait until the new leader has caught up.
 constexpr std::uint64_t kCloseEntries = 1'000;
 
 using Groups = std::vector<GroupLeadership>;
@@ -31,8 +31,8 @@ struct Path {
   HandOver last;
 };
 
-/// From a node that leads many, by way of others if need be, to one that leads two fewer: each gives one group to the
-/// next, so that only the ends have another number after it. The shortest.
+/// The shortest path from `begin` to a node that is leader of at least two groups fewer. Each node on the path
+/// transfers one group to the next, so only the ends change their load.
 std::optional<Path> find_path(const Groups& groups, const Load& load, NodeId begin) {
   std::map<NodeId, std::size_t> steps{{begin, 0}};
   std::deque<NodeId> reached{begin};
@@ -40,7 +40,7 @@ std::optional<Path> find_path(const Groups& groups, const Load& load, NodeId beg
     const NodeId from = reached.front();
     for (std::size_t group = groups.size(); group-- > 0;) {
       if (groups[group].leader != from) continue;
-      std::vector<NodeId> voters = groups[group].voters;  // Those that lead least come first.
+      std::vector<NodeId> voters = groups[group].voters;  // The least loaded come first.
       std::ranges::stable_sort(voters, {}, [&load](NodeId voter) { return load.at(voter); });
       for (const NodeId to : voters) {
         if (!steps.try_emplace(to, steps.at(from) + 1).second) continue;
@@ -72,7 +72,7 @@ GroupLeadership leadership_of(const metadata::Node& group) {
   for (const auto& member : group.members()) {
     if (member.voter) leadership.voters.push_back(member.node);
   }
-  std::ranges::sort(leadership.voters);  // All nodes are to come to the same.
+  std::ranges::sort(leadership.voters);  // All nodes must reach the same result.
   return leadership;
 }
 
@@ -97,7 +97,7 @@ std::optional<HandOver> LeaderSpread::look(std::vector<GroupLeadership> groups, 
   if (!steady || !led) since_.reset();
   if (!since_ || now - *since_ < kSteadyTime) return std::nullopt;
   const std::optional<HandOver> next = next_hand_over(seen_);
-  if (next) since_ = now;  // One that fails is not tried at once again.
+  if (next) since_ = now;  // A failed transfer is not retried immediately.
   return next;
 }
 

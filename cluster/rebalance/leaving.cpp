@@ -46,7 +46,7 @@ Result<> check_draining(const metadata::MapRecord& map, const Leaving& leaving, 
   return undo ? Result<>() : check_leaving(map, drives);
 }
 
-/// A place that was given up is empty long before what it held has been rebuilt.
+/// A lost drive has no slots long before its shards are rebuilt.
 Task<> check_repaired(metadata::Client& metadata) {
   CO_TRY_LET(const auto degraded, co_await metadata.list_degraded({}, 1));
   if (degraded.empty()) co_return Unit{};
@@ -55,7 +55,7 @@ Task<> check_repaired(metadata::Client& metadata) {
       "status shows the progress. With --accept-loss, shards that have no other copy are lost.");
 }
 
-/// What the node's gateway may still write is never committed: its orphans can be swept.
+/// Closes the node's leases, so that its pending writes can never commit and its orphans can be swept.
 Task<> close_leases(metadata::Client& metadata, NodeId node) {
   const auto entry = co_await metadata.find_config(gateway_entry(node));
   if (entry.code() == Errc::not_found) co_return Unit{};
@@ -75,7 +75,7 @@ std::string gateway_entry(NodeId node) { return "gateway/" + std::to_string(node
 Task<> drain(MapKeeper& keeper, Leaving leaving, bool undo) {
   Result<> allowed;
   const auto begin_to_leave = [&](MapChange& change) {
-    // Of the map that is changed: another drain may have come first.
+    // Check the map being changed: another drain may have come first.
     allowed = check_draining(change.map(), leaving, undo);
     if (!allowed) return;
     if (leaving.node) return change.set_node_leaving(*leaving.node, !undo);
@@ -101,14 +101,14 @@ Task<> retire(metadata::Client& metadata, MapKeeper& keeper, Leaving leaving) {
   const auto& map = keeper.current();
   if (leaving.node) leaving.drives = drives_of_node(map, *leaving.node);
   CO_TRY(check_drained(map, leaving.drives));
-  // What a dead node was writing may be what a shard can't leave it for.
+  // A dead node's unfinished writes may keep a shard from moving off it.
   if (leaving.node && leaving.is_dead) CO_TRY(co_await close_leases(metadata, *leaving.node));
   CO_TRY(check_retiring(map, leaving.drives));
   if (!leaving.accept_loss) CO_TRY(co_await check_repaired(metadata));
   if (leaving.node) CO_TRY(co_await close_leases(metadata, *leaving.node));
   Result<> allowed;
   const auto drop = [&](MapChange& change) {
-    allowed = check_retiring(change.map(), leaving.drives);  // Again: it may have been told to stay.
+    allowed = check_retiring(change.map(), leaving.drives);  // Recheck: the drain may have been cancelled.
     if (!allowed) return;
     if (leaving.node) {
       if (!leaving.host.empty())

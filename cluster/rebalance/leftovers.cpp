@@ -1,4 +1,4 @@
-// What shards leave behind on the drive they have moved from.
+// Deletes the records that moved shards leave on their source drive.
 #include <algorithm>
 #include <iterator>
 
@@ -49,7 +49,7 @@ bool is_whole(const metadata::MapRecord& map, const metadata::SetRecord& set) {
   return true;
 }
 
-/// Those between these two that are short of a shard: what was left behind of them repair may need.
+/// The degraded extents from `first` to `last`. Repair may need their leftover records.
 Task<std::set<ExtentId>> short_of_shards(metadata::Client& metadata, const ExtentId& first, const ExtentId& last) {
   std::set<ExtentId> extents;
   ExtentId after{first.lease, first.counter - 1};  // Counters begin at 1.
@@ -62,7 +62,8 @@ Task<std::set<ExtentId>> short_of_shards(metadata::Client& metadata, const Exten
   co_return extents;
 }
 
-/// Where reads look for the record. The source of an unfinished move comes first: its copy is known to be synced.
+/// The drives from which the record is read. The source of an unfinished move comes first: its copy is known to be
+/// synced.
 std::vector<DriveIndex> drives_for(const metadata::MapRecord& map, const volume::RecordInfo& record) {
   const metadata::SetRecord& set = *find_set(map, record.set);
   std::vector<DriveIndex> drives;
@@ -186,7 +187,7 @@ boost::asio::awaitable<void> Mover::remove_leftovers() {
 }
 
 Task<bool> Mover::remove_leftovers_of(volume::DriveService& drive) {
-  // As recorded now, not as this node may have heard last.
+  // Read the stored map: the local copy may be stale.
   CO_TRY_LET(const auto map, co_await parts_.metadata.cluster_map());
   CO_TRY_LET(const Reconciliation state, co_await load_reconciliation(parts_.metadata, map));
   if (state != Reconciliation::done) co_return error(Errc::cancelled, "reconciliation is pending");

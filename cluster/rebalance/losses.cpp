@@ -14,7 +14,7 @@
 namespace firn::server {
 namespace {
 
-/// Of 100: fuller drives spend their time making room, and clients need some, too.
+/// Fuller drives spend their time reclaiming space, and clients need free space too.
 constexpr std::uint64_t kFullestPercent = 85;
 constexpr std::size_t kLossPage = 1'000;
 /// Between two studies; longer ones are a tenth of the time.
@@ -23,7 +23,7 @@ constexpr int kPauseShare = 10;
 /// Where there is no room: it may take people to make some.
 constexpr std::chrono::minutes kRoomPause{5};
 
-/// Of an extent that has these shards listed as missing.
+/// Counts the unreadable shards of an extent whose `missing` shards are recorded as missing.
 int unreadable_shards(const metadata::MapRecord& map, const metadata::SetRecord& set, erasure::ShardMask missing = 0) {
   for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
     if (!can_be_read(map, set, shard)) missing |= erasure::ShardMask{1} << shard;
@@ -31,7 +31,7 @@ int unreadable_shards(const metadata::MapRecord& map, const metadata::SetRecord&
   return std::popcount(missing);
 }
 
-/// Repair can rebuild one of the missing shards now. Else whoever waits for it may wait for ever.
+/// Whether repair can rebuild a missing shard now. Otherwise a wait for it might never end.
 bool can_be_repaired(const metadata::MapRecord& map, const metadata::SetRecord& set, erasure::ShardMask missing) {
   if (unreadable_shards(map, set, missing) > set.parity_shards) return false;
   for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
@@ -65,7 +65,7 @@ bool have_room_for(const metadata::MapRecord& map, const std::set<DriveIndex>& l
     places += places_on(map, drive);
   }
   const std::uint64_t usable = room_of(as_if_leaving(map, lost)).usable_bytes;
-  if (homeless == 0 || places == 0 || usable == 0) return true;  // The last two: nobody tells.
+  if (homeless == 0 || places == 0 || usable == 0) return true;  // The last two mean that nothing was reported.
   return live + live / places * homeless <= usable / 100 * kFullestPercent;
 }
 
@@ -113,7 +113,7 @@ boost::asio::awaitable<void> Losses::study(std::set<DriveIndex> lost) {
     done = found ? Result<>() : Result<>(found.error());
     if (found) waiting = *std::move(found);
   }
-  if (!done) lost.clear();  // Nobody leads the metadata for the moment.
+  if (!done) lost.clear();  // There is no leader at the moment.
   waiting.merge(given_up_);
   news_ |= leave_ != lost || waiting_ != waiting;
   leave_ = std::move(lost);
@@ -123,7 +123,7 @@ boost::asio::awaitable<void> Losses::study(std::set<DriveIndex> lost) {
   studying_ = false;
 }
 
-/// One that an empty drive has taken the place of comes in as soon as its node has listed what it owes.
+/// Removes replaced drives from `lost`. They are marked in as soon as their node has queued their shards for repair.
 Task<> Losses::forget_those_that_return(std::set<DriveIndex>& lost) {
   for (auto drive = lost.begin(); drive != lost.end();) {
     const auto* found = find_drive(parts_.keeper.current(), *drive);
@@ -148,7 +148,7 @@ boost::asio::awaitable<bool> Losses::others_have_room(const std::set<DriveIndex>
   co_return have_room_for(map, lost, live_bytes);
 }
 
-/// Of which some extent is short of a shard that repair can rebuild.
+/// The sets with a missing shard that repair can rebuild.
 Task<std::set<SetId>> Losses::sets_under_repair() {
   std::set<SetId> sets;
   ExtentId after;

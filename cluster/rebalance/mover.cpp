@@ -41,8 +41,8 @@ Task<Epochs> records_between(volume::DriveService& drive, volume::RecordKey befo
 
 }  // namespace
 
-/// The record as it is on its drive, its block checksums with it, verified. Errc::corrupt also of one that the drive
-/// can't read: where all of it fails, it fences itself.
+/// Reads and verifies the entire record, with its block checksums. A read error becomes Errc::corrupt too: a drive that
+/// fails completely fences itself.
 Task<volume::RecordBytes> Mover::read_whole(std::shared_ptr<volume::DriveService> from, volume::RecordInfo record) {
   auto answer = co_await from->read(record.key, {0, record.stored_bytes});
   if (answer.code() == Errc::io_error) co_return error(Errc::corrupt, answer.error().detail);
@@ -161,7 +161,7 @@ Task<> Mover::pull(const Source& source) {
     if (!page.empty()) after = page.back().key;
     more = page.size() == kMovePage;
   }
-  // What the walk found there may have been left unsynced by one that broke off.
+  // An interrupted pass may have left records on the targets unsynced.
   CO_TRY(co_await sync_targets(source));
   co_return co_await record_done(source);
 }
@@ -188,7 +188,7 @@ Task<> Mover::pull_page(const Source& source, volume::RecordKey before, const st
     const auto found = records.find(record.key);
     if (found != records.end()) {
       if (found->second >= record.set_epoch) continue;
-      // What was written later is a copy of this one, or was made anew because this one is damaged.
+      // A later record is either a copy of this one, or was rebuilt because this one is damaged.
       const auto own = co_await read_whole(incoming->target, record);
       if (own) continue;
     }
@@ -204,7 +204,7 @@ Task<> Mover::copy_all(const Source& source, const std::vector<Copy>& copies) {
   for (std::size_t first = 0; first < copies.size(); first += kCopiesAtOnce) {
     const auto begun = Clock::now();
     if (stopping_) co_return error(Errc::cancelled, "stopping");
-    // A drive that fails reads each record in vain, and is put out soon.
+    // A failing drive would fail every read. It is soon marked out.
     if (!is_in(parts_.keeper.current(), source.drive)) co_return error(Errc::drive_out, "marked out");
     const std::size_t end = std::min(copies.size(), first + kCopiesAtOnce);
     std::vector<Task<std::uint64_t>> tasks;
@@ -292,8 +292,8 @@ Task<> Mover::record_done(const Source& source) {
     for (const Incoming& incoming : source.incoming) {
       const auto* set = find_set(map, incoming.set);
       if (set == nullptr || damaged_uploads_.contains({incoming.set, incoming.shard})) continue;
-      // As it was when the walk began, or the walk says nothing of it. A move that was given up and has begun again
-      // differs in the epoch alone.
+      // The scan is valid only if the move is unchanged since it began. A move that was abandoned and restarted differs
+      // only in the epoch.
       const bool same = std::ranges::any_of(set->moves, [&](const metadata::MoveRecord& move) {
         return move.shard == incoming.shard && move.from == source.drive && move.from_uuid == incoming.from_uuid;
       });

@@ -45,7 +45,7 @@ boost::asio::awaitable<void> ShardMoves::look(bool may_begin, std::set<DriveInde
   if (!done) log::warn("cleanup after moving shards: {} {}", to_string(done.error().code), done.error().detail);
 }
 
-/// What the leader before has noted.
+/// Loads the receiving drives that the previous leader recorded.
 Task<> ShardMoves::recall_receivers() {
   if (receiving_known_) co_return Unit{};
   receiving_.clear();
@@ -123,9 +123,8 @@ boost::asio::awaitable<void> ShardMoves::give_up(std::vector<PlannedMove> moves)
   giving_up_ = false;
 }
 
-/// A shard whose drive is out and does not return: from now on no commit counts on what that drive holds; then all that
-/// it should hold is put on the list of what is missing; then the place is another drive's alone, and repair fills it.
-/// Whoever leads next goes on with one that is not ended.
+/// Declares a shard slot lost in three steps: commits stop counting the old drive; the slot's shards are queued for
+/// repair; and the slot passes to the new drive, which repair fills. A new leader resumes an unfinished sequence.
 Task<> ShardMoves::give_up(const PlannedMove& move) {
   losses_.given_up(move.set);
   CO_TRY(co_await parts_.keeper.change(
@@ -137,7 +136,7 @@ Task<> ShardMoves::give_up(const PlannedMove& move) {
       [&move](MapChange& change) { change.end_give_up(move.set, move.shard, move.to); });
 }
 
-/// An extent freed while it was copied may have come to its drive after the drive was told to forget it.
+/// An extent that was freed during its copy may have reached the target after the removal did.
 Task<> ShardMoves::sweep_receivers() {
   const auto noted = receiving_;
   for (const auto drive : noted) {

@@ -28,7 +28,7 @@ std::optional<VoterExchange> next_voter_exchange(const std::vector<metadata::Nod
     if (member.voter || !member.recently_heard) continue;
     if (begins == nullptr || voters[zone_of(member.node)] < voters[zone_of(begins->node)]) begins = &member;
   }
-  // With one fewer between them they would only change places.
+  // With a difference of one, the zones would only swap counts.
   const bool better = begins != nullptr && voters[zone_of(begins->node)] + 2 <= fullest->second;
   if (!better || ends == members.end()) return std::nullopt;
   return VoterExchange{begins->node, ends->node};

@@ -120,7 +120,7 @@ std::vector<Hello::Drive> returning_drives(const metadata::MapRecord& map, const
     if (is_anothers(map, drive.index, node.node)) return {};
     if (find_drive(map, drive.index) == nullptr) drives.push_back(drive);
   }
-  // A running node may still have a retired drive open. Those have numbers that the map has given out.
+  // A running node may still have a retired drive open. Retired drives have indexes that the map has already issued.
   for (const auto& drive : node.drives) {
     if (drive.index.value >= next_drive(map)) drives.push_back(drive);
   }

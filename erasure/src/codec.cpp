@@ -12,8 +12,8 @@ namespace firn::erasure {
 namespace {
 
 constexpr std::size_t kShardsMax = kDataShardsMax + kParityShardsMax;
-constexpr std::size_t kTableBytes = 32;   // What ISA-L expands one coefficient to.
-constexpr std::size_t kVectorBytes = 64;  // Of the widest unit ISA-L uses.
+constexpr std::size_t kTableBytes = 32;   // The size of ISA-L's table for one coefficient.
+constexpr std::size_t kVectorBytes = 64;  // The widest vector that ISA-L uses.
 
 /// Row-major coefficients: each shard as a combination of the data shards.
 using Rows = std::array<unsigned char, kShardsMax * kDataShardsMax>;
@@ -185,8 +185,8 @@ void Codec::accumulate_group(std::uint8_t first, std::span<const ByteView> data,
   FIRN_ASSERT(!data.empty() && data.size() <= kGroupMax && first + data.size() <= tables_->shape.data);
   FIRN_ASSERT(parity.size() == m);
   const std::size_t length_bytes = data.front().size();
-  // Results lie where the parities came from: fine for whole vectors, each of which is read before it is written; at an
-  // odd end ISA-L would go over some bytes twice.
+  // Parity is updated in place. That is safe for full vectors, which are read before they are written. In a partial
+  // tail, ISA-L would process some bytes twice.
   const std::size_t whole = data.size() == 1 ? 0 : length_bytes - length_bytes % kVectorBytes;
   if (whole > 0 && m > 0) {
     Outputs outputs = parity_outputs(parity, length_bytes);

@@ -86,7 +86,7 @@ Error BodyReader::ended_early() const {
 Task<> BodyReader::await_first_bytes() {
   if (failure_) co_return *failure_;
   InputBuffer& input = connection_.input();
-  // Who waits to be asked for the body is asked once there is memory for it.
+  // A client that expects 100 Continue gets it only once there is memory for the body.
   if (input.empty() && !framing_.done() && !continue_wanted_) {
     const ReadInto room{to_buffer(input.room()), {}};
     IoResult result = connection_.try_read_body(room);

@@ -39,7 +39,7 @@ void append_escaped(std::string& out, std::string_view text) {
   }
 }
 
-/// The longest path that can name an object has 3,137 bytes, its key percent-encoded. What is longer was refused.
+/// The longest valid object path has 3,137 bytes with its key percent-encoded. Longer ones are rejected.
 constexpr std::size_t kFieldBytesMax = 4096;
 
 /// -1, and errno says why, when it can't be opened.

@@ -28,7 +28,7 @@ using boost::system::error_code;
 /// After accept fails for want of descriptors or memory, which only time or a closed connection mends.
 constexpr std::chrono::milliseconds kAcceptPause{100};
 
-/// What a connection gets for which there is no room, without a session.
+/// The response to a connection over the limit, sent without a session.
 std::string_view slow_down_answer() {
   static const std::string answer = [] {
     const std::string_view content =
@@ -180,7 +180,7 @@ bool Listener::admit(Transport::Socket& socket) {
     socket.non_blocking(true, ignored);
     socket.write_some(asio::buffer(slow_down_answer()), ignored);
     socket.shutdown(Transport::Socket::shutdown_send, ignored);
-    // What has arrived is taken, or closing would reset the connection and the answer with it.
+    // Drain the received bytes, or closing would reset the connection and discard the response.
     std::array<char, 4096> thrown_away;
     socket.read_some(asio::buffer(thrown_away), ignored);
   }
@@ -192,7 +192,7 @@ bool Listener::make_room() {
   // Only this thread's are looked at: connections are spread evenly.
   if (sessions_.waiting.empty()) return false;
   Session& longest = sessions_.waiting.front();
-  longest.unlink();  // Counted until it has ended, so the next newcomer needs the place of another.
+  longest.unlink();  // It counts until it ends, so the next connection must evict another session.
   longest.cut();
   context_.metrics.displaced_connections().add();
   return true;
@@ -243,7 +243,7 @@ asio::awaitable<void> Listener::stop(std::chrono::milliseconds grace) {
   patience.async_wait([this](const error_code& cancelled) {
     if (cancelled) return;
     for_each(sessions_, [](Session& session) { session.cut(); });
-    if (context_.store != nullptr) context_.store->cancel_copies();  // They look at no connection.
+    if (context_.store != nullptr) context_.store->cancel_copies();  // Copies do not notice a closed connection.
   });
   co_await gate_.close();
   patience.cancel();

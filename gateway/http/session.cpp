@@ -146,7 +146,7 @@ boost::asio::awaitable<Session::HeadOutcome> Session::read_head() {
     idle_ = !begun;
     const IoResult result = co_await connection_.read({to_buffer(room), {}}, deadline);
     idle_ = false;
-    // What came just as the connection was cut could not be answered.
+    // A request that arrived as the connection was closed cannot get a response.
     if (!result.moved() || connection_.was_cut()) co_return HeadOutcome::ended;
     input.commit(result.bytes);
   }
@@ -266,7 +266,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   mount_ = mount;
   if (!begun) co_return failure_reply(begun.error());
   if (mount_ != nullptr) co_return co_await reply_from_mount();
-  // Everybody is told so until the start is done: that is not worth a line of the log each time.
+  // Every request gets this reply during startup, so it is not logged.
   if (!serving) co_return co_await reply_while_starting();
   if (request_.bucket.empty() && console_ == nullptr) {
     if (auto redirect = redirect_to_console()) co_return *std::move(redirect);
@@ -357,8 +357,8 @@ void Session::write_head(Reply& reply, std::optional<std::uint64_t> content_leng
 boost::asio::awaitable<bool> Session::send(Reply reply) {
   if (reply.status >= kFirstError && error_code_.empty()) error_code_ = error_code_of(reply);
   if (early_.begun()) {
-    status_ = reply.status;  // Counted and logged as what it came to, though the client was told 200.
-    // Some clients look for no other code in such an answer. They try again, and hear what it is.
+    status_ = reply.status;  // Count and log the real outcome, although the client received 200.
+    // Some clients recognise no other code in such a response. They retry, and then receive the real error.
     if (reply.status >= kFirstError) reply = context_.protocol.error_reply(error(Errc::internal), request_);
     sent_bytes_ = reply.content.size();
     co_return co_await early_.finish(connection_, reply.content);
@@ -366,7 +366,7 @@ boost::asio::awaitable<bool> Session::send(Reply reply) {
   if (reply.stream && reply.stream->length_bytes() == OpenEndedBody::kLength) co_return co_await send_open_ended(reply);
   ByteView first;
   if (reply.stream && request_.method != Verb::head && reply.stream->length_bytes() > 0) {
-    // Until the first run is there, a failure still has an answer of its own.
+    // Until the first bytes are available, a failure can still get its own response.
     auto run = co_await reply.stream->next();
     if (run) {
       first = *run;

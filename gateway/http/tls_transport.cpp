@@ -20,7 +20,7 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-/// What fits one TLS record: a head and a small body share one, and one system call.
+/// The capacity of one TLS record. A head and a small body share one record and one system call.
 constexpr std::size_t kRecordBytes = 16 * 1024;
 
 int would_block(BIO* bio, int retry_flag) {
@@ -28,8 +28,8 @@ int would_block(BIO* bio, int retry_flag) {
   return -1;
 }
 
-// OpenSSL's own socket BIO raises SIGPIPE, and keeps the number of a descriptor that may be somebody else's by then.
-// This one asks the socket object each time: -1 once closed.
+// OpenSSL's socket BIO raises SIGPIPE, and caches a descriptor that may have been reused. This BIO gets it from the
+// socket object each time: -1 once closed.
 struct Wire {
   Transport::Socket socket;
   bool more = false;  ///< Another record follows at once: the network may send them in one packet.
@@ -190,7 +190,7 @@ class TlsTransport final : public Transport {
   SSL* ssl_;
   Socket::wait_type wants_ = Socket::wait_read;
   bool ready_ = false;
-  bool failed_ = false;  // After a fatal error OpenSSL must not be asked to say goodbye.
+  bool failed_ = false;  // After a fatal error, SSL_shutdown must not be called.
 };
 
 }  // namespace

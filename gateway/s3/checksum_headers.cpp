@@ -41,7 +41,7 @@ ChecksumAlgorithm find_algorithm(std::string_view name) {
   return ChecksumAlgorithm::none;
 }
 
-/// Which checksum a header or trailer has; none where it has none. One that is not known must not pass for verified.
+/// The checksum algorithm that a header or trailer names, if any. An unknown one must not count as verified.
 Result<ChecksumAlgorithm> checksum_in(std::string_view header) {
   if (!starts_with_ignoring_case(header, kHeaderPrefix)) return ChecksumAlgorithm::none;
   const std::string_view name = header.substr(kHeaderPrefix.size());

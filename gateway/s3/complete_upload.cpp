@@ -36,8 +36,7 @@ namespace {
 
 /// 10,000 parts with a number, a tag and a checksum take some 2 MB; S3's documents are indented at times.
 constexpr std::size_t kPartListBytesMax = 8 << 20;
-/// Clients abort twice, and also what has just been completed: S3 says for hours that it is done, and later that it
-/// knows of no such upload.
+/// Clients abort twice, or abort a just completed upload. S3 reports success for hours, and NoSuchUpload later.
 constexpr UnixMs kEndedKnownForMs = 24 * 3'600'000;
 
 /// The checksum among a <Part>'s children; none if there is none.
@@ -94,7 +93,7 @@ Result<> add_size(const Request& request, metadata::CompleteUpload& complete) {
   return client_error(Errc::invalid_argument, "Value for x-amz-mp-object-size header is invalid.");
 }
 
-/// What can only be said of an upload that is still there: one completed before answers as it did then.
+/// Checks that apply only to an open upload. A completed upload returns its original result.
 Result<> check_upload(const Request& request, const metadata::Upload& upload,
                       const metadata::CompleteUpload& complete) {
   const std::string_view type = request.header("x-amz-checksum-type");

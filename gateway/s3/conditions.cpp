@@ -19,7 +19,7 @@ constexpr std::string_view kIfModifiedSince = "If-Modified-Since";
 constexpr std::string_view kIfUnmodifiedSince = "If-Unmodified-Since";
 constexpr std::string_view kNoObjectsTag = "\"\"";  // The tags of objects have no quotes in them.
 
-/// The four headers in one of their families, spelled out: a GET looks them up without building a string.
+/// The full names of the four conditional headers, so that a GET finds them without building a string.
 struct HeaderFamily {
   std::string_view prefix, if_match, if_none_match, if_modified_since, if_unmodified_since;
 };

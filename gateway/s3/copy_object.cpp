@@ -54,7 +54,7 @@ Task<> check_self_copy(const Request& request, const SourceName& source, const o
       "object's metadata, storage class, website redirect location or encryption attributes.");
 }
 
-/// All that the headers say, before anything is looked up.
+/// Parses the headers, without any lookup.
 Result<objects::CopyRequest> parse_copy(const Request& request) {
   objects::CopyRequest copy{.key = request.key, .cause = cause_of(request, metadata::Cause::Kind::copy)};
   auto keep_attributes = keeps_source(request, "x-amz-metadata-directive", "metadata");

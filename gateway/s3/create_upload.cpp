@@ -22,7 +22,7 @@ Error unfit_type(ChecksumType type, ChecksumAlgorithm algorithm) {
                                                  std::string(name_of(algorithm)) + " checksum algorithm.");
 }
 
-/// Which checksum the upload keeps: what the client names, or CRC64NVME of the whole object.
+/// Chooses the upload's checksum: the client's algorithm, or a full-object CRC64NVME.
 Result<> choose_checksum(const Request& request, metadata::Upload& upload) {
   const std::string_view algorithm = request.header("x-amz-checksum-algorithm");
   const std::string_view type = request.header("x-amz-checksum-type");

@@ -140,7 +140,7 @@ Task<> check_quota_of_markers(const Request& request, std::vector<Item>& items) 
   co_return Unit{};
 }
 
-/// Deletes what can be deleted, in one command and in the order asked, and notes the failures.
+/// Deletes the valid items with one command, in request order, and records the failures.
 Task<> delete_items(Request& request, std::vector<Item>& items) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   std::vector<metadata::DeleteObject> deletes;

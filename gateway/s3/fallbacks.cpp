@@ -73,7 +73,7 @@ bool has_minio_policy(const Request& request) {
   return request.identity.principal != nullptr && request.identity.principal->has_minio_policy;
 }
 
-/// On MinIO, whoever may read a key learns that it is missing. Its built-in policy `readonly` cannot list.
+/// On MinIO, a caller that may read a key learns that it is missing. Its built-in policy `readonly` cannot list.
 bool learns_of_absence(const Request& request, std::string_view bucket) {
   const identity::Principal* const caller = request.identity.principal.get();
   const KnownBucket* const known = request.access->buckets().loaded(bucket);

@@ -39,7 +39,7 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
     }
     if (request.has_header("x-amz-object-ownership")) add("s3:PutBucketOwnershipControls");
   } else if (further == Further::quota) {
-    // Whoever may create any bucket gains nothing by creating this one again without its quota.
+    // A caller that may create any bucket gains nothing by recreating this one without its quota.
     const auto has = [&](std::string_view action) { return request.access->check_policies(action, {}).has_value(); };
     if (has_quota(request) && !has("s3:CreateBucket") && !has("admin:SetBucketQuota")) add("firn:ClearQuota");
   } else if (further == Further::notification) {

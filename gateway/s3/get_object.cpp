@@ -42,10 +42,10 @@ class ObjectBody final : public ReplyBody {
   std::unique_ptr<objects::ObjectReader> reader_;
 };
 
-/// What GET and HEAD answer for an object as found, before any byte is fetched.
+/// The GET or HEAD response for an object, before any data is read.
 struct Answer {
   Reply reply;
-  std::optional<ByteRange> range;  ///< Of the object's bytes; missing when the reply has none (304, 412, 416).
+  std::optional<ByteRange> range;  ///< The bytes to send. Unset if the reply has none (304, 412, 416).
 };
 
 Answer failed_read(const Error& failure, const Request& request, const metadata::Object& object) {
@@ -71,7 +71,7 @@ void add_asked_checksum(Reply& reply, const Request& request, const metadata::Ob
     if (sent_bytes == object.size_bytes) add_checksum_headers(reply, object.checksum, object.parts.size());
   } else if (!part.info->checksum.empty()) {
     reply.add(checksum_header_name(object.checksum.algorithm), to_base64(part.info->checksum));
-    reply.add("x-amz-checksum-type", std::string(name_of(object.checksum.type)));  // Of the object, as S3 says it.
+    reply.add("x-amz-checksum-type", std::string(name_of(object.checksum.type)));  // The object's type, as in S3.
   }
 }
 
@@ -143,9 +143,8 @@ ExpiringObject expiring(const metadata::Object& object) {
 
 }  // namespace
 
-// GetObject. The record decides all that the answer's head says; if the bytes it names are gone before the first of
-// them was fetched, the object was replaced or moved to a tier meanwhile, and everything is decided anew for the same
-// version id.
+// GetObject. The record determines the response head. If its data is gone before the first byte is read, the object was
+// replaced or moved to a tier, and the request is retried for the same version id.
 Task<Reply> get_object(Request& request) {
   CO_TRY_LET(const AskedVersion version, check_read_request(request));
   CO_TRY_LET(const std::string customer_key, customer_key_of(request));

@@ -76,7 +76,7 @@ Task<bool> is_listed(const Request& request, const metadata::Bucket& bucket) {
   co_return *owner == principal->account;
 }
 
-/// One bucket more than the page, if there are so many, to know whether the list goes on.
+/// Fetches one bucket more than the page holds, to detect truncation.
 Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQuery& query) {
   std::vector<metadata::Bucket> wanted;
   std::string after = query.start_after;

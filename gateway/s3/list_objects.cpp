@@ -57,7 +57,7 @@ void collapse_to_folder(Page& page, const std::string& name) {
   page.common_prefixes.push_back(name + '/');
 }
 
-/// One page; nothing is asked when nothing is wanted. The delimiter comes along so that a page of none still names it.
+/// Fetches one page, without a query if no keys are wanted. Includes the delimiter, which even an empty page reports.
 Task<Listing> find_page(Request& request, const ListParameters& parameters, std::string start_after) {
   CO_TRY_LET(const auto bucket, *request.found_bucket);
   Listing listing{.page = {}, .region = std::string(bucket_region(bucket, request.region))};

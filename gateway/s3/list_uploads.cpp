@@ -24,7 +24,7 @@ constexpr std::uint32_t kListedPartsMax = 1000;
 /// MinIO lists all parts at once. A client that relies on that would complete its upload without the rest.
 constexpr std::uint32_t kMinioListedPartsMax = 10'000;
 
-/// What the client named when it began the upload. What Firn chose is its own business: a copied part may lack it.
+/// Reports only a checksum that the client requested. Firn's default is omitted, since a copied part may not have it.
 void write_asked_checksum(XmlWriter& xml, const metadata::Upload& upload) {
   if (!upload.checksum_asked) return;
   xml.plain("ChecksumAlgorithm", name_of(upload.checksum_algorithm));

@@ -19,7 +19,7 @@ namespace {
 using boost::beast::iequals;
 
 constexpr std::string_view kMetadataPrefix = "x-amz-meta-";
-/// What S3 says of an object whose upload named no type.
+/// S3's content type for an object uploaded without one.
 constexpr std::string_view kDefaultContentType = "binary/octet-stream";
 
 constexpr std::string_view kStandard = "STANDARD";
@@ -29,8 +29,8 @@ constexpr auto kStorageClasses =
 /// Clients don't read such an object before RestoreObject has fetched it from the archive.
 constexpr auto kArchives = std::to_array<std::string_view>({"GLACIER", "DEEP_ARCHIVE"});
 
-/// Content-Encoding without "aws-chunked", which is how the request was framed and no property of the object. The rest
-/// stays as it was spelled.
+/// Content-Encoding without "aws-chunked", which describes the request's framing and not the object. The rest is
+/// unchanged.
 std::string stored_content_encoding(std::string_view header) {
   std::string kept;
   const bool spaced = header.find(", ") != std::string_view::npos;
@@ -89,7 +89,7 @@ void replace_header(Reply& reply, std::string_view name, const std::string& valu
   reply.add(std::string(name), value);
 }
 
-/// Browsers run no script of these types, and may not show them in a sandbox. Of a list, they use the last type.
+/// Browsers run no scripts in these types, and may not show them in a sandbox. Given a list, they use the last type.
 bool is_passive_content(const Reply& reply) {
   return std::ranges::any_of(reply.headers, [](const auto& header) {
     const auto& [name, type] = header;

@@ -265,7 +265,7 @@ consteval bool no_two_operations_answer_the_same_request() {
 }
 static_assert(no_two_operations_answer_the_same_request());
 
-// Not S3's: what a request gets that no row names. They count as operations for the log and the metrics alone.
+// Fallbacks for requests that match no row. They are not S3 operations, and appear only in the log and the metrics.
 constexpr Operation kNotImplemented = {"NotImplemented", Verb::unknown, Scope::service, "", "",
                                        "s3:None",        Body::none,    not_implemented};
 constexpr Operation kMethodNotAllowed = {"MethodNotAllowed", Verb::unknown, Scope::service,    "", "",

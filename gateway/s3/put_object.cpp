@@ -62,7 +62,7 @@ Task<objects::PutRequest> prepare_put(const Request& request) {
   co_return put;
 }
 
-// PutObject. Everything that can be refused without the body is refused before it is asked for.
+// PutObject. All checks that do not need the body run before it is read.
 Task<Reply> put_object(Request& request) {
   if (read_boolean_header(request, kBatchHeader).value_or(false)) co_return co_await put_batch(request);
   CO_TRY_LET(const std::uint64_t length, checked_length(request));

@@ -231,7 +231,7 @@ Task<> RequestAccess::load_table(const identity::TableScope& scope) {
   co_return Unit{};
 }
 
-/// The console shows a table's rows to whoever could get credentials for them.
+/// The console shows a table's rows to any caller that could get credentials for them.
 bool RequestAccess::may_read_by_table(const Need& need) const {
   const identity::Principal* const principal = request_.identity.principal.get();
   if (principal == nullptr || need.resource.context != nullptr) return false;

@@ -56,7 +56,7 @@ Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::s
       if (filled == room) CO_TRY(grow(document, room, limit));
       document.text.resize(std::min(room, filled + kYieldAfterBytes));
     }
-    std::byte past_the_end{};  // A read at the end makes the session check what it has promised of the whole body.
+    std::byte past_the_end{};  // Reading at the end makes the session verify the complete body.
     const MutableBytes rest = filled < limit ? std::as_writable_bytes(std::span(document.text)).subspan(filled)
                                              : MutableBytes(&past_the_end, 1);
     CO_TRY_LET(const std::size_t count, co_await body.read(rest));

@@ -40,7 +40,7 @@ std::string_view companion(const Operation& operation) {
   return mark == std::string_view::npos ? std::string_view{} : operation.subresource.substr(mark + 1);
 }
 
-/// The row that `parameter` (empty: none) selects. Of two the more particular one: with a header or a companion.
+/// The row that `parameter` (empty: none) selects. The more specific of two wins: the one with a header or a companion.
 const Operation* select(Verb method, Scope scope, std::string_view parameter, const Query& query,
                         const Fields& headers) {
   const Operation* selected = nullptr;
@@ -64,7 +64,7 @@ bool selects_elsewhere(Scope scope, std::string_view parameter) {
 }  // namespace
 
 const Operation& route(Verb method, Scope scope, const Query& query, const Fields& headers) {
-  if (method == Verb::options) return preflight_operation();  // The query is that of the request asked about.
+  if (method == Verb::options) return preflight_operation();  // The query belongs to the actual request.
   const Operation* selected = nullptr;
   bool stray = false;
   for (const Query::Parameter& parameter : query.parameters()) {

@@ -23,7 +23,7 @@ bool holds_key(const Table& table, std::string_view key) {
   return table.pointer.location && key.starts_with(*table.pointer.location);
 }
 
-/// With those whose purge has not reached the key yet.
+/// Includes dropped tables whose purge has not reached the key yet.
 Task<std::vector<Table>> find_pinning_tables(metadata::Client& client, BucketId bucket, const std::string& key) {
   std::vector<Table> tables;
   if (client.applied_feature_level() < kLevelOfTables) co_return tables;

@@ -110,7 +110,7 @@ Result<metadata::NameValues> parse_tagging_document(std::string_view xml) {
 
 void write_tag_list(XmlWriter& xml, std::string_view list, const metadata::NameValues& tags) {
   xml.open(list);
-  // By key: a set has no order of its own, and clients compare what they get with what they gave.
+  // Sorted by key: a tag set is unordered, and clients compare the result with their input.
   metadata::NameValues sorted = tags;
   std::sort(sorted.begin(), sorted.end());
   for (const auto& [key, value] : sorted) {

@@ -6,7 +6,7 @@
 
 namespace firn::gateway {
 
-// What S3 has and Firn does not (yet): said, never done as something else.
+// Unsupported S3 operations are rejected explicitly, and never run as another operation.
 Task<Reply> not_implemented([[maybe_unused]] Request& request) {
   co_return client_error(Errc::not_implemented, "This operation is not implemented.");
 }

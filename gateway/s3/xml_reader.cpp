@@ -21,8 +21,8 @@ std::string_view local_name(pugi::xml_node node) {
   return colon == std::string_view::npos ? name : name.substr(colon + 1);
 }
 
-/// Whether XML 1.0 has this character. Some have no place in it, not even as references: an answer that repeats one
-/// could not be read.
+/// Whether XML 1.0 allows this character. Some are illegal even as references, so a response that echoed one would not
+/// parse.
 bool is_character(std::uint32_t code) {
   constexpr std::uint32_t kSurrogates = 0xD800, kAfterSurrogates = 0xE000, kLast = 0x10FFFF;
   if (code < ' ') return code == '\t' || code == '\n' || code == '\r';
@@ -30,7 +30,7 @@ bool is_character(std::uint32_t code) {
   return code < kSurrogates || (code >= kAfterSurrogates && code <= kLast);
 }
 
-/// The same of all that stands in a text itself, which is UTF-8.
+/// The same for every literal character of a UTF-8 text.
 bool has_characters_alone(std::string_view text) {
   const auto is_none = [](char c) { return !is_character(static_cast<unsigned char>(c)); };
   return std::none_of(text.begin(), text.end(), is_none) && text.find("\xEF\xBF\xBE") == std::string_view::npos &&

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::string_view kReplacement = "\xEF\xBF\xBD";  // U+FFFD
 
-/// Per byte: whether it may stand in XML text as it is. Those beyond ASCII may as parts of a character.
+/// Whether each byte may appear unescaped in XML text. Non-ASCII bytes may only as part of a character.
 constexpr auto kPlainCharacters = [] {
   std::array<bool, 256> plain{};
   for (unsigned c = 0; c < 0x80; ++c) plain[c] = c >= 0x20 || c == '\t' || c == '\n';

@@ -8,7 +8,7 @@
 namespace firn::metadata {
 namespace {
 
-/// A refusal is decided by the command and the state. These say instead that the state or the command can't be read.
+/// A rejection follows from the command and the state. These errors instead mean that one of them is unreadable.
 bool is_fatal(Errc code) {
   return code == Errc::corrupt || code == Errc::io_error || code == Errc::internal ||
          code == Errc::unsupported_version || code == Errc::cancelled;
@@ -37,7 +37,7 @@ Result<Outcome> Applier::apply(std::uint64_t index, const LogEntry& entry, Trans
   if (entry.kind == LogEntry::Kind::command && !refused) return apply_command(index, entry.command, changes);
 
   Outcome outcome;
-  // Its proposer was told that it never happened, and may have proposed it again.
+  // Its proposer treats it as never applied, and may have proposed it again.
   if (refused) outcome.answer = error(Errc::cancelled, "the proposal was abandoned");
   if (entry.kind == LogEntry::Kind::fence) fences_.raise(entry.origin, changes);
   progress_.applied_index = index;

@@ -53,7 +53,7 @@ Result<bool> register_extent(Context& context, const NewExtent& extent) {
   return true;
 }
 
-/// That the slice lies within an extent that has a holder.
+/// Checks that the slice is within a referenced extent.
 Result<> expect_source(const Context& context, const Slice& slice) {
   const Error gone = error(Errc::source_changed, "extent " + to_string(slice.extent) + " is no longer referenced");
   if (slice.is_inline()) {
@@ -82,7 +82,7 @@ Result<std::vector<Slice>> store_inline(Context& context, const std::string& byt
                              .length = bytes.size()}};
 }
 
-/// That slices lie within their extents and add up to the body.
+/// Checks that the slices are within their extents and add up to the body's size.
 Result<> check_lengths(const std::vector<Slice>& slices, std::uint64_t size_bytes) {
   std::uint64_t total = 0;
   for (const Slice& slice : slices) {

@@ -61,7 +61,7 @@ Result<> check_set(const MapRecord& before, const MapRecord& after, const SetRec
   return moved && set.epoch == old->epoch ? Result<>(invalid("its drives change without a new epoch")) : Result<>();
 }
 
-/// Who takes shards now that it was not read for before. By shard: nobody where that is not so.
+/// For each shard, its drive if the shard was not read from that drive before. Otherwise an empty member.
 std::vector<SetHistory::Member> newcomers(const MapRecord& before, const SetRecord& set, const SetHistory& holders) {
   std::vector<SetHistory::Member> taking(holders.members.size());
   const SetRecord* const old = find(before, set.id);
@@ -78,8 +78,8 @@ std::vector<SetHistory::Member> newcomers(const MapRecord& before, const SetReco
   return taking;
 }
 
-/// What a drive held of a shard under older epochs it may have been told to remove since. Where the shard's place comes
-/// back to it, a late commit must not count on that.
+/// A drive may have deleted the records that it held for a slot in older epochs. If the slot returns to it, a late
+/// commit must not rely on them.
 Result<> forget_newcomers(Context& context, const std::string& key, const std::vector<SetHistory::Member>& taking) {
   TRY_LET(auto then, load<SetHistory>(context.state, Family::config, key));
   bool changed = false;

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::uint64_t kPartBytesMin = 5ULL << 20;  // AWS's limits.
 constexpr std::uint64_t kObjectBytesMax = 5ULL << 40;
-/// Long enough for a client that lost the answer to ask again; few enough to stay below 50 MB.
+/// Completions are kept long enough for a client to retry after a lost response, and take less than 50 MB.
 constexpr std::uint64_t kCompletedMax = 100'000;
 constexpr UnixMs kCompletedAgeMaxMs = 7LL * 24 * 3600 * 1000;
 /// More than one, so that a backlog shrinks; few, so that no complete pays for another's.
@@ -176,7 +176,7 @@ Result<> remember(Context& context, const Uuid& upload, const CompletedRow& row)
   return cursor->status();
 }
 
-/// What a complete of an upload that is no more answers: the same again when it was completed.
+/// Handles the completion of an upload that no longer exists. Repeats the original result if it was completed.
 Answer replay_completion(const Context& context, const CompleteUpload& complete) {
   TRY_LET(const auto row, load<CompletedRow>(context.state, Family::uploads, keys::completed(complete.upload)));
   if (!row || row->bucket != complete.bucket || row->key != complete.key) return error(Errc::no_such_upload);

@@ -104,7 +104,7 @@ Result<> free_extent(Context& context, const Slice& slice) {
   return {};
 }
 
-/// From so many extents on their holders are read ahead, a few in each read: they lie all over the state.
+/// With at least this many extents, their references are prefetched in small batches, since the rows are scattered.
 constexpr std::size_t kExtentsAhead = 16;
 constexpr std::size_t kExtentsOfRead = 4;
 
@@ -120,7 +120,7 @@ void read_holders_ahead(const Context& context, const std::vector<Slice>& distin
   context.state.read_ahead(reads);
 }
 
-/// What lost a holder goes, unless it has another.
+/// Frees an extent that lost a reference, unless it has another.
 Result<> free_unless_held(Context& context, const Slice& slice) {
   TRY_LET(const std::optional<HolderRow> other, find_held(context.state, slice.extent));
   return other ? Result<>() : free_extent(context, slice);
@@ -195,7 +195,7 @@ Result<> release(Context& context, const Holder& holder, const std::vector<Slice
 Result<> release_parts(Context& context, const std::vector<HeldSlices>& parts) {
   std::vector<std::vector<Slice>> distinct;
   std::vector<Slice> all;
-  std::map<ExtentId, std::size_t> last;  // The part with which the extent goes, as if each were released by itself.
+  std::map<ExtentId, std::size_t> last;  // The part that frees each extent, as if they were released one by one.
   for (std::size_t i = 0; i < parts.size(); ++i) {
     FIRN_ASSERT(parts[i].holder.kind == keys::HolderKind::part);
     distinct.push_back(distinct_extents(parts[i].slices));

@@ -36,7 +36,7 @@ bool Fences::refuses(const Origin& origin) const {
 }
 
 void Fences::raise(const Origin& origin, KeyValues& changes) {
-  // One that comes late, or twice, lowers nothing.
+  // A late or duplicate fence must not lower the current one.
   if (refuses(origin)) return;
   by_member_[origin.member] = {.start = origin.start, .below = origin.sequence};
   std::string payload;

@@ -15,15 +15,15 @@
 namespace firn::metadata {
 namespace {
 
-/// Numbers that drives remember must not be given out twice either when one state leaps again and again, so they
-/// follow the time: leases in steps that no gateway uses up in a millisecond, epochs in seconds.
+/// Numbers stored on drives must stay unique even if the same state is bumped repeatedly, so they derive from the time:
+/// leases in steps that no gateway exhausts in a millisecond, and epochs in seconds.
 constexpr unsigned kLeasesPerMillisecondBits = 20;
 /// Groups above 0 have 52 bits for their leases, and milliseconds take 42 of them until 2109.
 constexpr unsigned kLeasesPerMillisecondBitsOfGroups = 10;
 constexpr std::uint32_t kEpochLeap = 1U << 16;
 constexpr UnixMs kMillisecondsPerSecond = 1'000;
 
-/// Drives may hold epochs that were recorded in the time that is lost, and refuse what is older.
+/// Drives may hold epochs from the lost changes, and reject older ones.
 Result<> leap_epochs(KeyValues& state, UnixMs now) {
   TRY_LET(auto map, load<MapRecord>(state, Family::config, keys::cluster_map()));
   if (!map) return {};

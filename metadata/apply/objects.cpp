@@ -43,13 +43,13 @@ Answer put_object(Context& context, PutObject&& put) {
   return AnswerValue(committed(object));
 }
 
-/// From so many keys on it is looked ahead, a few in each read. An object of many extents does so for its own.
+/// With at least this many keys, rows are prefetched in small batches. An object with many extents prefetches its own.
 constexpr std::size_t kKeysAhead = 8;
 constexpr std::size_t kKeysOfRead = 2;
 constexpr std::size_t kSlicesAhead = 16;
 
-/// Removes the objects from a state of its own, which is forgotten: what `apply` is about to read is in memory then.
-/// Objects that nobody has asked for in years lie on drives, each in a place of its own.
+/// Runs the deletions on a throwaway transaction, to cache the rows that `apply` will read. The rows of cold objects
+/// are scattered on disk.
 void read_ahead(const Context& context, const DeleteObjects& remove) {
   if (remove.keys.size() < kKeysAhead) return;
   std::vector<Reader::Read> reads;

@@ -5,8 +5,8 @@ namespace firn::metadata {
 
 namespace {
 
-/// Whoever drops them has told the drives that were in by this map. Those that come in by a later one are swept, and
-/// the sweep passes over what still waits to be dropped.
+/// The caller sent the removals to the drives that were in under this map. A drive that is marked in later is swept,
+/// but the sweep skips extents that are still queued.
 Result<> check_map(const Context& context, std::uint64_t expected) {
   if (expected == 0) return {};
   TRY_LET(const auto map, load<MapRecord>(context.state, Family::config, keys::cluster_map()));

@@ -6,7 +6,7 @@
 namespace firn::metadata {
 namespace {
 
-// Each `take` moves strings out of the message, and answers false for what no proposer of ours writes.
+// Each `take` moves strings out of the message, and returns false for values that Firn never proposes.
 
 void take(proto::Conditions& in, Conditions& out) {
   out.if_match = std::move(*in.mutable_if_match());

@@ -46,7 +46,7 @@ Error system_error(int code, const std::string& doing) {
                doing + ": " + std::generic_category().message(code));
 }
 
-/// The calls themselves. Closed by whoever is the last to have it.
+/// Makes the system calls. The last owner closes the descriptor.
 struct PosixFile::Descriptor {
   Descriptor(int opened, std::string name, bool may_grow) : fd(opened), path(std::move(name)), grows(may_grow) {}
   Descriptor(const Descriptor&) = delete;
@@ -69,7 +69,7 @@ PosixFile& PosixFile::operator=(PosixFile&& other) noexcept {
 }
 
 void PosixFile::close() {
-  // Whoever unmounts the drive wants it done; one that hangs is not waited for.
+  // Wait for the close so that the drive can be unmounted, but not if the drive hangs.
   constexpr std::chrono::seconds kPatience{1};
   if (file_ == nullptr || !file_->grows || on_spare_thread()) return file_.reset();
   std::vector<std::function<void()>> calls;
@@ -154,7 +154,7 @@ Result<std::size_t> PosixFile::read_some(std::uint64_t offset_bytes, MutableByte
 Result<std::size_t> PosixFile::read_cached(std::uint64_t offset_bytes, MutableBytes bytes) const {
   const iovec into{bytes.data(), bytes.size()};
   const ssize_t count = ::preadv2(file_->fd, &into, 1, static_cast<off_t>(offset_bytes), RWF_NOWAIT);
-  // A short read may be the file's end or that of what is cached: only who may wait finds out.
+  // A short read may mean end of file or a cache miss. Only a blocking read can distinguish them.
   if (count != static_cast<ssize_t>(bytes.size())) {
     return error(Errc::cancelled, file_->path + " is not in the page cache");
   }

@@ -51,7 +51,7 @@ void Reserve::take(Drive& drive) const {
   if (!size) return;
   const Result<> allocated = file->allocate(bytes_);
   if (!allocated && allocated.code() != Errc::insufficient_storage) return;
-  // A partial allocation would keep space from those who need it now.
+  // A partial allocation would take space that writers need now.
   if (!allocated) (void)file->truncate(*size);
   drive.complete = allocated.has_value();
   drive.held = drive.complete || *size > 0;

@@ -15,8 +15,8 @@ namespace {
 /// S3's limit.
 constexpr std::size_t kNameBytesMax = 63;
 
-/// The newest. Two of one version differ only where group 0 was left with a change that was never acknowledged: the
-/// other groups are told of none that was not.
+/// The newest map. Two maps of one version differ only if group 0 kept an unacknowledged change, since the other groups
+/// receive only acknowledged ones.
 std::optional<MapRecord> newest_map(const std::vector<GroupMoment>& groups) {
   std::optional<MapRecord> newest;
   for (const GroupMoment& group : groups) {
@@ -35,7 +35,7 @@ std::uint64_t next_number(const std::vector<GroupMoment>& groups) {
   return next;
 }
 
-/// What nobody is called, and still says what it was.
+/// An unused bucket name derived from `name`.
 std::string free_name(const std::string& name, const std::set<std::string>& taken) {
   for (std::size_t number = 1;; ++number) {
     const std::string suffix = "-returned-" + std::to_string(number);
@@ -90,7 +90,7 @@ class Names {
   }
 
   std::vector<Bucket> buckets_;
-  std::map<std::string, BucketId> assigned_;  ///< As group 0 has it.
+  std::map<std::string, BucketId> assigned_;  ///< As recorded in group 0.
   std::set<std::string> taken_;
 };
 

@@ -14,7 +14,7 @@
 namespace firn::metadata {
 namespace {
 
-/// Nobody is asked to vote but the node itself.
+/// The node is the only voter.
 constexpr std::chrono::milliseconds kTick{10};
 constexpr std::uint32_t kElectionTicks = 5;
 /// For as much of a log as is ever kept.
@@ -31,7 +31,7 @@ class NoPeers final : public RaftTransport {
   }
 };
 
-/// What the group has when all of its log is applied: as its only member the node comes to that by itself.
+/// Applies the group's entire log and returns the resulting state. As the only member, the node needs no peers.
 Result<GroupMoment> apply_all(Runtime& runtime, Node::ClusterOptions options) {
   NoPeers nobody;
   options.transport = &nobody;

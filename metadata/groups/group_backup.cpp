@@ -42,7 +42,7 @@ Result<bool> fit_together(const std::vector<const Reader*>& groups) {
 
 /// All of it on one thread: the states' locks belong to the one that took them.
 Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
-  // Group 0 first: what it says was done in the others before.
+  // Group 0 first: a change that it records was made in the other groups earlier.
   std::vector<std::unique_ptr<LocalNode::HeldState>> held;
   std::vector<const Reader*> groups;
   for (const auto& node : nodes_) {
@@ -79,7 +79,7 @@ Result<> restore_groups(Runtime& runtime, Node::ClusterOptions options, const st
     return error(Errc::already_exists, "the drives already contain metadata");
   TRY(settle_groups(options.local.drives, options.groups));
   const Clock& clock = options.local.clock != nullptr ? *options.local.clock : system_clock_source();
-  const UnixMs now = clock.now_unix_ms();  // All leap alike: what they say of the cluster map stays the same.
+  const UnixMs now = clock.now_unix_ms();  // One time for all epoch bumps keeps the groups' maps equal.
   // Group 0 is the last: where it is, all are.
   for (std::uint16_t group = options.groups; group-- > 0;) {
     ClusterNode node(runtime, options_of_group(options, GroupId{group}), {});

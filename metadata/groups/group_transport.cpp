@@ -61,7 +61,7 @@ class GroupTransport::Lane final : public RaftTransport {
   GroupTransport& all_;
   const GroupId group_;
   std::shared_mutex mutex_;
-  RaftEndpoint* endpoint_ = nullptr;  ///< Guarded by mutex_, held alone by who takes it away.
+  RaftEndpoint* endpoint_ = nullptr;  ///< Guarded by mutex_. Detaching locks it exclusively.
 };
 
 GroupTransport::GroupTransport(RaftTransport& transport, std::uint16_t groups) : transport_(transport) {

@@ -14,7 +14,7 @@ namespace {
 bool has_group(const std::vector<Node::Drive>& drives, GroupId group) {
   return std::ranges::any_of(drives, [group](const Node::Drive& drive) {
     const auto record = read_log_set(group_directory(drive.directory, group));
-    return !record || record->has_value();  // One that can't be read is there.
+    return !record || record->has_value();  // An unreadable record counts as present.
   });
 }
 
@@ -40,7 +40,7 @@ std::uint16_t Node::groups_on(const std::vector<Drive>& drives) {
 }
 
 Result<> check_not_forcing(const std::vector<Node::Drive>& drives) {
-  LogSetRecord newest;  // A drive that was away knows nothing.
+  LogSetRecord newest;  // A drive that was down has a stale record.
   for (const Node::Drive& drive : drives) {
     const auto record = read_log_set(drive.directory);
     if (record && *record && (*record)->number > newest.number) newest = **record;

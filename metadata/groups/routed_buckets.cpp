@@ -36,12 +36,12 @@ Task<Bucket> RoutingClient::begin_request(std::string_view bucket, ReadToken& to
 Task<Bucket> RoutingClient::find_assigned(const Bucket& assigned) {
   if (group_of(assigned.id).value == 0) co_return assigned;
   LocalClient& group = of(assigned.id);
-  // Its name goes before a deletion is answered. So of one that is named, and here, no deletion was answered when this
-  // was asked, and another barrier for each request is spared.
+  // The name is removed before a deletion is acknowledged. So if the bucket has its name and is in the local state, no
+  // deletion was acknowledged before this request. That saves a second read barrier.
   auto known = group.known_bucket(assigned.name);
   if (known && known->id == assigned.id && known->access != BucketAccess::unavailable) co_return *std::move(known);
   CO_TRY_LET(Bucket found, co_await group.find_bucket(assigned.name));
-  // A higher id is that of a shadow that has taken the bucket's place. Group 0 learns of it afterwards.
+  // A higher id belongs to a shadow that has replaced the bucket. Group 0 is updated afterwards.
   if (found.id < assigned.id) co_return Errc::no_such_bucket;
   co_return found;
 }
@@ -98,14 +98,14 @@ Task<Bucket> RoutingClient::create_in_any_group(std::string name, std::string lo
       if (group.value == 0) {
         found = co_await create(first(), in_first_group);
         if (found.code() != Errc::bucket_already_owned_by_you) co_return found;
-        continue;  // Whose it is now, the next attempt finds out.
+        continue;  // The next attempt finds the name's current owner.
       }
       found = co_await first().assign_bucket(name, location, group, BucketId{});
       if (found.code() == Errc::bucket_already_owned_by_you) continue;
       if (!found) co_return found;
     }
     if (group_of(found->id).value == 0) co_return Errc::bucket_already_owned_by_you;
-    found->location = location;  // Whoever had the name before may have said another.
+    found->location = location;  // The name's previous bucket may have had another location.
     auto made = co_await create(of(found->id), *found);
     if (made.code() != Errc::conditional_request_conflict) co_return made;
     // The bucket of that number was deleted, and its name outlived it.

@@ -6,7 +6,7 @@
 namespace firn::metadata {
 namespace {
 
-/// What each group is to be told of these extents; one of no group that there is, is left out.
+/// Partitions the extents by group, omitting those of unknown groups.
 template <class Each>
 std::vector<std::vector<Each>> by_group(std::vector<Each> all, std::size_t groups) {
   std::vector<std::vector<Each>> shares(groups);
@@ -47,7 +47,7 @@ Task<MapRecord> RoutingClient::cluster_map() {
 }
 
 Task<> RoutingClient::put_cluster_map(MapRecord map) {
-  // First of all, those that lack the last change get it: no group is ever more than one behind.
+  // First update the groups that missed the last change, so that no group is ever more than one version behind.
   const auto before = co_await cluster_map();
   if (!before && before.code() != Errc::not_found) co_return before.error();
   CO_TRY(co_await first().put_cluster_map(map));
@@ -75,7 +75,7 @@ Task<> RoutingClient::tell(LocalClient& group, const MapRecord& map) {
 // --- garbage collection and repair ---
 
 Task<std::vector<bool>> RoutingClient::needed(std::vector<ExtentId> extents) {
-  // What is of no group that there is, is not ours to judge.
+  // Extents of unknown groups count as needed.
   std::vector<bool> all(extents.size(), true);
   for (GroupId group; group.value < groups_.size(); ++group.value) {
     std::vector<std::size_t> places;

@@ -51,7 +51,7 @@ Result<> SingleNodeLog::join_drive(const LogSet::Drive& drive) {
 
 Result<> SingleNodeLog::join(Member member) {
   const std::lock_guard preparing(preparing_);
-  // What lies there is of another time.
+  // Any existing files are stale.
   TRY_LET(const std::vector<std::uint32_t> old, member.directory->list());
   for (const std::uint32_t slot : old) TRY(member.directory->remove(slot));
 

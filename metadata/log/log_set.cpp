@@ -103,7 +103,7 @@ Result<> LogSet::format(const Options& options) {
   }
   Failed failed;
   TRY(write(failed));
-  // A first start that can't use every drive it was given is better refused than begun on fewer.
+  // A first start fails if it cannot use every configured drive.
   return failed.empty() ? Result<>() : Result<>(failed.front().second);
 }
 
@@ -171,8 +171,8 @@ Result<> LogSet::begin(const std::vector<DriveIndex>& members) {
 Result<> LogSet::outrank(UnixMs now) {
   return change([&](Failed& failed) -> Result<> {
     std::erase_if(record_.members, [this](DriveIndex member) { return !living_.contains(member); });
-    // Past all that starts on other drives have written since, one after another. What was odd stays odd: the next
-    // record must not take the page of this one.
+    // Jump past any number that starts on other drives have written since. Keep the parity, so that the next record
+    // does not overwrite this one's page.
     record_.number = std::max(record_.number, static_cast<std::uint64_t>(now / 1'000) << 32 | record_.number % 2);
     perhaps_old_ = false;
     for (auto& [drive, directory] : late_) living_[drive] = std::move(directory);
@@ -240,7 +240,7 @@ Result<> LogSet::retire(DriveIndex drive) {
     if (living) failed.emplace_back(drive, error(Errc::drive_out, "retired"));
     std::erase(record_.members, drive);
     record_.retired.push_back(drive);
-    // Not below those that live: the drive may have been left out of n at a start that did not name it.
+    // At least the number of live drives: a start that did not list the drive may already have removed it from n.
     count(std::max<std::size_t>({record_.drives - std::size_t{1}, living_.size(), 1}));
     TRY(write(failed));
     // Its own record says so as well: a start without the others must not take it for a member. It may be dead.

@@ -9,12 +9,12 @@
 namespace firn::metadata {
 namespace {
 
-/// What is still under way when a stop comes: long enough for an answer, short for whoever waits for the stop.
+/// How long a stop waits for proposals in flight: enough for a response, without delaying the stop much.
 constexpr std::chrono::milliseconds kStopPatience{500};
 constexpr std::size_t kMembersMax = 64;
 /// So many times as much for a member that takes a snapshot or follows: without it that would have been in vain.
 constexpr std::uint64_t kTimesForPresent = 4;
-/// Longer than an election takes. The leader says once a second what is to be kept.
+/// Longer than an election. The leader updates the retention point once a second.
 constexpr std::chrono::minutes kKeepTime{1};
 
 std::string_view text(FirnRaftBytes bytes) { return {reinterpret_cast<const char*>(bytes.data), bytes.size}; }
@@ -124,8 +124,8 @@ Result<> RaftLog::stand_alone(UnixMs now, std::string_view leap) {
                                       {reinterpret_cast<const std::uint8_t*>(entry.data()), entry.size()}));
 }
 
-/// What an earlier start has sent may still be on its way: it must not be applied after what is acknowledged from now
-/// on. The first start has none before it.
+/// Proposals of an earlier start may still be in flight, and must not be applied after writes acknowledged from now on.
+/// The first start needs no fence.
 void RaftLog::set_start(std::uint64_t applied, std::uint64_t start) {
   const std::uint64_t before = std::min(recovered_.first - 1, applied);
   sizes_.begin(before, applied, found_bytes_);
@@ -148,7 +148,7 @@ void RaftLog::stop() {
     pending.proposal->fail(error(Errc::ambiguous, "the metadata service is stopping"));
 }
 
-/// What was not sent fails at once; what was may still be answered.
+/// Unsent proposals fail at once. Sent ones may still complete.
 void RaftLog::expect_stop() {
   std::deque<Pending> unsent;
   {
@@ -214,8 +214,8 @@ std::uint64_t RaftLog::last_to_cut(std::uint64_t index) const {
   const std::uint64_t last = index > always ? index - always : 0;
   const bool needed = Clock::now() < kept_until_ && kept_from_ <= last;
   if (!needed || (options_.short_of_space && options_.short_of_space())) return last;
-  // raft-engine copies what lies in its oldest files when it is asked for their space too often. While much is kept, it
-  // is asked when a third can go.
+  // raft-engine rewrites the live entries of its oldest files if it is purged too often. While much is retained, purge
+  // only once a third can be dropped.
   const std::uint64_t all = sizes_.after(0);
   return sizes_.after(kept_from_ - 1) <= all - all / 3 ? kept_from_ - 1 : 0;
 }

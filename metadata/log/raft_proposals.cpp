@@ -5,11 +5,11 @@
 #include "log/raft_entry.h"
 #include "log/raft_log.h"
 
-// What becomes of a proposal: docs/decisions/0006-proposals-are-settled-by-fences.md.
+// The life cycle of a proposal: docs/decisions/0006-proposals-are-settled-by-fences.md.
 namespace firn::metadata {
 namespace {
 
-/// A proposal that was sent and not seen for so many times of an election is settled.
+/// A sent proposal that is not committed within this many election timeouts is resolved by a fence.
 constexpr int kElectionsToSettle = 2;
 
 FirnRaftBytes bytes_of(const std::string& text) {
@@ -97,8 +97,8 @@ Result<CommittedEntry> RaftLog::take_entry(const FirnRaftEntry& raw) {
   return taken;
 }
 
-/// All entries before the fence were seen. Those that were sent before it and did not come can't come any more, so they
-/// are sent again, in their order and before all that waits.
+/// All entries before the fence have been seen. Earlier proposals that were not among them can no longer apply, so they
+/// are resent in order, ahead of the queue.
 void RaftLog::settle(const Origin& fence) {
   const std::lock_guard lock(mutex_);
   const auto end = sent_.lower_bound(fence.sequence);
@@ -135,7 +135,7 @@ void RaftLog::on_committed(const FirnRaftEntry* entries, std::size_t count) {
   sink_(std::move(taken));
 }
 
-/// What was sent may be in the snapshot or not: nobody can tell.
+/// It is unknown whether the snapshot includes the proposals that were sent.
 bool RaftLog::on_install(std::uint64_t index) {
   if (!events_.install(index)) return false;
   std::map<std::uint64_t, Pending> sent;
@@ -144,7 +144,7 @@ bool RaftLog::on_install(std::uint64_t index) {
     sent.swap(sent_);
     for (const auto& [sequence, pending] : sent) pending_bytes_ -= pending.proposal->entry.size();
     sizes_.begin(index, index, 0);
-    fence_below_ = next_sequence_;  // Given up below, so it must not happen later.
+    fence_below_ = next_sequence_;  // Abandoned below, so it must not apply later.
   }
   barriers_.applied(index);
   for (auto& [sequence, pending] : sent)
@@ -159,7 +159,7 @@ void RaftLog::on_standing(bool, std::uint64_t leader, std::uint64_t term) {
     leader_ = leader;
     term_ = term;
     if (leader != 0 && other) {
-      // What the last leader was given may be lost with it.
+      // Proposals sent to the previous leader may be lost.
       if (!sent_.empty()) fence_below_ = next_sequence_;
       if (fence_below_ != 0) send_fence(Clock::now());
       if (!queue_.empty()) send_queue();

@@ -5,8 +5,7 @@
 
 namespace firn::metadata {
 
-/// With the lock held. Another number each time: an answer to an older question says too little for those who came
-/// since.
+/// Requires the lock. Each request has a new number, because a response to an older one does not cover newer readers.
 void ReadBarriers::ask(Clock::time_point now) {
   ++request_;
   for (Waiting& waiting : next_) {

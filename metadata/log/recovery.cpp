@@ -65,7 +65,7 @@ class Recovery {
     LogSlot& known = files_.try_emplace(slot, LogSlot{.number = slot}).first->second;
     const Result<std::uint64_t> size = member.size(slot);
     Buffer page(kPageBytes);
-    // What can't be read is as good as not there: other members have it, and writing will tell.
+    // An unreadable file counts as absent. Other members have it, and a write will detect a failed drive.
     if (!size || *size < kPageBytes || !member.read(slot, 0, page.span())) return {};
     known.file.file_bytes = std::max(known.file.file_bytes, *size);
     TRY_LET(const std::optional<LogFile> header, read_file_header(page.view(), input_.identity));
@@ -101,7 +101,7 @@ class Recovery {
     return {};
   }
 
-  /// A file with nothing in it is free when every member has it in the same length, and goes otherwise.
+  /// An empty file is kept as free if it has the same length on every member. Otherwise it is removed.
   Result<> keep_free(const LogSlot& slot) {
     const bool everywhere = std::ranges::all_of(members_, [&](LogDirectory* member) {
       const Result<std::uint64_t> size = member->size(slot.number);
@@ -140,7 +140,7 @@ class Recovery {
                : Result<>();
   }
 
-  /// Every member gets the file and its header, and what lies there is made durable before it is believed.
+  /// Gives every member the file and its header, and syncs the contents before they are trusted.
   Result<> make_files_equal(const LogSlot& slot) {
     Buffer header(kPageBytes);
     write_file_header(slot.file, input_.identity, header.span());
@@ -178,8 +178,8 @@ class Recovery {
 
   const RecoveryInput& input_;
   const Replay& replay_;
-  std::vector<LogDirectory*> members_;  ///< Those that have not failed.
-  std::vector<LogDirectory*> reading_;  ///< Those the current file is read from.
+  std::vector<LogDirectory*> members_;  ///< The members that have not failed.
+  std::vector<LogDirectory*> reading_;  ///< The members from which the current file is read.
   std::map<std::uint32_t, LogSlot> files_;
   RecoveredLog log_;
 };

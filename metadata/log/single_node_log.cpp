@@ -15,9 +15,9 @@
 namespace firn::metadata {
 namespace {
 
-/// What a batch's entries may add up to, headers and fill left aside.
+/// The limit on a batch's entry bytes, excluding headers and padding.
 constexpr std::size_t kBatchEntryBytesMax = kBatchBytesMax / 2;
-/// Entries beyond what a batch of small ones fills: keeps the time between two answers short.
+/// Limits a batch of small entries, to keep the response latency low.
 constexpr std::size_t kBatchEntriesMax = 4'096;
 
 }  // namespace
@@ -231,7 +231,7 @@ Result<> SingleNodeLog::write_pages(std::uint32_t slot, std::uint64_t offset, st
   }
   const std::vector<Result<>> results = on_copies(writes, {.patience = options_.patience});
   crash_point("log synced");
-  // Those that failed leave the set, on every living drive, before anything is answered.
+  // Record the removal of failed members on every live drive before acknowledging anything.
   for (std::size_t i = 0; i < members_.size(); ++i) {
     if (!results[i]) TRY(set_.drop(members_[i].drive, results[i].error()));
   }
@@ -240,8 +240,8 @@ Result<> SingleNodeLog::write_pages(std::uint32_t slot, std::uint64_t offset, st
   return check_usable();
 }
 
-/// What waited behind a batch that failed must not be written after all: the failed one may be in its place on some
-/// member. Nor does it count on members of a set that no next start would find.
+/// Nothing may be written after a failed batch, which may occupy the same position on some member. Nor is a write
+/// durable in a log set that the next start could not find.
 Result<> SingleNodeLog::check_usable() const {
   const std::lock_guard lock(mutex_);
   if (failed_) return error(Errc::durability_unavailable, "the metadata log has failed");

@@ -87,7 +87,7 @@ Result<std::optional<std::string>> get_outcome(const Reader& state, const GetOut
   return receipt ? std::optional(std::move(receipt->outcome)) : std::nullopt;
 }
 
-/// What follows `prefix` in each key.
+/// Lists the part of each key after `prefix`.
 Result<Page<std::string>> list_key_ends(const Reader& state, Family family, const std::string& prefix,
                                         const std::string& start_after, std::uint32_t limit) {
   const auto take = [&](std::string_view key, std::string_view value,

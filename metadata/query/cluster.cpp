@@ -31,8 +31,8 @@ std::size_t tolerated_drive_failures(const SetRecord& set) {
   return failures;
 }
 
-/// The sets that have a shard on a drive that is out, or one that was given up and is not listed as missing yet, and
-/// the temporary sets that tolerate fewer drive failures than every regular set.
+/// The sets with a shard on a drive that is out, or a lost shard that is not queued for repair yet, and the temporary
+/// sets that tolerate fewer drive failures than every regular set.
 std::set<SetId> sets_short_of_a_drive(const MapRecord& map) {
   std::set<DriveIndex> out;
   for (const DriveRecord& drive : map.drives) {
@@ -54,7 +54,7 @@ std::set<SetId> sets_short_of_a_drive(const MapRecord& map) {
   return sets;
 }
 
-/// By their own rows. Those of the sets are nearly as many as there are objects of several parts.
+/// Counts the degraded objects' own rows. The per-set rows are nearly as numerous as the multipart objects.
 Result<std::uint64_t> count_degraded_objects(const Reader& state) {
   std::uint64_t count = 0;
   const std::string prefix = keys::degraded_objects_prefix();

@@ -26,7 +26,7 @@ namespace firn::metadata {
 namespace {
 
 constexpr std::string_view kBackupMagic = "FIRNBAK\r";
-/// What builds with one group read; one of several begins with how many there are.
+/// The version that single-group builds read. A multi-group backup starts with the group count.
 constexpr std::uint16_t kBackupVersion = 1;
 constexpr std::uint16_t kGroupsVersion = 2;
 /// From feature level 2 on: the number of groups, then the level. A release without that level rejects the header.
@@ -187,8 +187,8 @@ class BlockReader {
  public:
   explicit BlockReader(const PosixFile& file) : file_(file) {}
 
-  /// Those of the next group, checked; `take` gets each payload and number of rows. Without `take` they are stepped
-  /// over.
+  /// Reads and verifies the next group's blocks, passing each payload and row count to `take`. Skips them without
+  /// `take`.
   Result<> read_group(const std::function<Result<>(std::string_view, std::uint32_t)>& take) {
     for (std::uint64_t all_rows = 0;; ++block_) {
       TRY_LET(const std::string head, read(file_, offset_, kBlockHeadBytes));
@@ -315,7 +315,7 @@ Result<> write_backup(const std::vector<const Reader*>& groups, const std::files
   const std::filesystem::path directory = path.has_parent_path() ? path.parent_path() : ".";
   if (mismatches->empty()) return sync_directory(directory);
 
-  // The state itself may lack the objects, after 0.1.0 restored an incomplete backup. It must not be left without one.
+  // The state itself may be missing objects, after 0.1.0 restored an incomplete backup. Keep this backup anyway.
   const std::string kept = path.string() + ".incomplete";
   std::filesystem::rename(path, kept, code);
   TRY(sync_directory(directory));

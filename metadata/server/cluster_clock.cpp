@@ -11,11 +11,11 @@ namespace {
 constexpr std::int64_t kSecond = 1'000;
 /// An answer that took longer may be as much off.
 constexpr std::int64_t kAnswerMax = kSecond;
-/// A node that has said nothing for so long is not counted.
+/// A node that has not reported for this long is ignored.
 constexpr std::int64_t kSaidWithin = 3'600 * kSecond;
 /// A node that has been silent for longer may be restarting with another release. Nodes are asked every 10 s.
 constexpr std::int64_t kReleaseKnownFor = 15 * kSecond;
-/// What is further behind the state than that is a clock that is behind.
+/// A clock that is further behind the state's time than this counts as slow.
 constexpr std::int64_t kBehindMax = 60 * kSecond;
 
 }  // namespace
@@ -34,7 +34,7 @@ UnixMs ClusterClock::now_unix_ms() const {
     now = std::clamp(own - steady, earliest_, latest_) + steady;
     two_clocks = nodes_.size() < 2;
   }
-  // Of two clocks the earlier may be the wrong one: time would stand still until it catches up.
+  // With two clocks, the earlier may be the wrong one, and time would stand still until it catches up.
   return two_clocks && now + kBehindMax < reached_() ? std::max(now, own) : now;
 }
 

@@ -16,16 +16,16 @@ namespace {
 
 constexpr std::uint64_t kFirstIndex = 1;
 constexpr std::chrono::milliseconds kLookPeriod{20};
-/// A change that was forgotten, because another was under way, is asked for again after so many looks.
+/// A change that was dropped because another was pending is requested again after this many polls.
 constexpr int kLooksPerRequest = 25;
 constexpr std::chrono::seconds kHandOverPatience{2};
-/// Once in an election's time Raft forgets whom it has heard of, until the next heartbeats are answered.
+/// Raft clears its activity flags once per election timeout, until the next heartbeat responses arrive.
 constexpr std::chrono::milliseconds kHeartbeatPatience{500};
-/// What nothing has changed of is told again before it is forgotten.
+/// An unchanged log retention point is resent before it expires.
 constexpr std::chrono::seconds kKeepRepeat{20};
-/// A node that hears of no leader for so long may be no member any more. Where nobody leads, asking does nothing.
+/// A node that sees no leader for this long may have been removed. Without a leader, its join request is harmless.
 constexpr std::chrono::seconds kForgottenAfter{5};
-/// How often the others are asked what time it is.
+/// The interval between time requests to the other nodes.
 constexpr std::chrono::seconds kTimePeriod{10};
 
 Error not_leading() { return error(Errc::durability_unavailable, "this node is not the metadata leader"); }
@@ -82,7 +82,7 @@ ClusterNode::ClusterNode(Runtime& runtime, ClusterOptions options, Events events
 
 ClusterNode::~ClusterNode() { stop(); }
 
-/// What is kept for others is bounded for the whole node: its groups share it.
+/// The log retention limit applies to the whole node, so its groups share it.
 RaftLog::Options ClusterNode::log_options() {
   constexpr std::uint64_t kPartAlwaysKept = 200;  // 10,000 entries of each group.
   return {.file_bytes = options_.log_file_bytes,
@@ -110,7 +110,7 @@ RaftLog::Events ClusterNode::log_events() {
           .failed = events_.failed};
 }
 
-/// The log comes before the state: it knows whether a snapshot was being put in its place.
+/// The log opens before the state, because it records whether a snapshot was being installed.
 Result<> ClusterNode::prepare_log(const std::vector<LogSet::Drive>& members) {
   TRY_LET(log_, RaftLog::open(*set_, members, log_options(), log_events()));
   for (const LogSet::Drive& drive : members) {
@@ -128,7 +128,7 @@ std::uint64_t ClusterNode::new_number() const {
 Result<> ClusterNode::begin_log() {
   const std::uint64_t born = new_number();
   if (cluster_.join) return log().begin(born, {}, 0);
-  // A restored state knows members of before, whose proposals of before it would take these for.
+  // A restored state remembers earlier member ids, and would mistake their new proposals for stale ones.
   if (const auto restored = replica_->applied_index(); restored != 0) return log().begin(born, {born}, restored);
   std::vector<std::uint64_t> voters;
   for (const NodeId voter : cluster_.voters) voters.push_back(voter.value);
@@ -138,8 +138,8 @@ Result<> ClusterNode::begin_log() {
   return log().begin(cluster_.node.value, voters, kFirstIndex);
 }
 
-/// Votes and entries that this log lacks may have been counted for its member, which must not be heard any more. What
-/// the log has is good for another one, which asks to be let in and is sent the rest.
+/// This log may have lost votes and entries that were counted for its member, so that id must not be used again. The
+/// log remains valid for a new member, which asks to join and receives the rest.
 Result<> ClusterNode::begin_anew() {
   log::warn(
       "metadata: this node may have lost acknowledged writes. It does not vote until it has caught up with the leader. "
@@ -161,7 +161,7 @@ Result<> ClusterNode::open_log(const std::vector<LogSet::Drive>&) {
   // Two voters agree on nothing without each other: the other has all of it. More may have come since.
   if (set_->perhaps_old() && (voters.size() > 2 || cluster_.peers.size() > 1)) TRY(begin_anew());
   history_ = history_of(standpoint.term);
-  // What a cluster begins after is an entry too, though one that says nothing.
+  // A new cluster's log starts after an implicit empty entry.
   if (replica_->applied_index() == 0 && found.first == kFirstIndex + 1) {
     TRY(replica_->replay(kFirstIndex, LogEntry{.kind = LogEntry::Kind::nothing}));
   }
@@ -182,7 +182,7 @@ bool ClusterNode::may_reset_time() const {
   return time_.agree_on_reset(others);
 }
 
-/// The answer brings the question's time back, which says how old it is.
+/// The response echoes the request's time, which gives its age.
 void ClusterNode::ask_time(const std::vector<FirnRaftMember>& members) {
   next_time_ = std::chrono::steady_clock::now() + kTimePeriod;
   const auto question = static_cast<std::uint64_t>(time_.question());
@@ -349,7 +349,7 @@ void ClusterNode::receive(NodeId from, std::string message) {
   if (parsed.kind == kSnapshotRefused) firn_raft_snapshot_refused(log().raft(), member);
 }
 
-/// Who asks may not know of the node that leads.
+/// The requester may not know the leader.
 void ClusterNode::asked_to_join(NodeId from, std::uint64_t member) {
   if (is_leader()) {
     const std::lock_guard lock(mutex_);
@@ -379,7 +379,8 @@ void ClusterNode::on_tick() {
   const bool second_began = ticks_++ % per_second == 0;
   const FirnRaftStatus standing = log().standing();
   history_ = history_of(standing.term);
-  // Before it votes or leads, a node whose history has ended is to hear of it: so at each tick while nobody leads.
+  // A node of a stale recovery generation must find out before it votes or becomes leader, so send the term on every
+  // tick while there is no leader.
   if (standing.leader == 0 || (standing.leads && second_began)) {
     for (const NodeId peer : cluster_.peers) tell_term(peer);
   }
@@ -398,13 +399,13 @@ void ClusterNode::on_tick() {
     next_sweeps_ = now + cluster_.sweep_period;
     later([this] { client_->resume_sweeps(); });
   }
-  // A member that was removed is told nothing any more, not even that.
+  // A removed member receives no messages, not even about its removal.
   const bool forgotten = now - led_at_ > kForgottenAfter;
   if (standing.last == 0 || rejoins_ || forgotten) {
     for (const NodeId peer : cluster_.peers) send(peer, kJoinRequest, {log().member()});
   }
   if (standing.leader != 0) {
-    // What was here all the time is the newest again.
+    // The local log was never stale: record it as the newest again.
     if (forgotten && !rejoins_) record_newest();
     led_at_ = now;
   }
@@ -413,7 +414,8 @@ void ClusterNode::on_tick() {
   let_snapshot_go();
 }
 
-/// Each cuts its log by itself, and may lead next. Told while nobody is behind, too: one may vanish at any moment.
+/// Each member truncates its own log and may be the next leader. Sent even if no member lags, since one may fail at any
+/// time.
 void ClusterNode::keep_log(const std::vector<FirnRaftMember>& members, std::chrono::steady_clock::time_point now) {
   const std::uint64_t first = keeper_.first_needed(members, log().oldest_kept(), now);
   if (std::exchange(kept_from_, first) == first && now - keep_told_ < kKeepRepeat) return;
@@ -426,11 +428,11 @@ void ClusterNode::keep_log(const std::vector<FirnRaftMember>& members, std::chro
 
 void ClusterNode::tell_term(NodeId to) {
   const FirnRaftStatus standing = log().standing();
-  if (standing.last == 0) return;  // Of no history yet.
+  if (standing.last == 0) return;  // No recovery generation yet.
   send(to, kTerm, {standing.term});
 }
 
-/// The later history goes on, however many nodes still have the other.
+/// The later recovery generation wins, however many nodes have the earlier one.
 void ClusterNode::heard_term(NodeId from, std::uint64_t term) {
   const FirnRaftStatus standing = log().standing();
   if (standing.last == 0 || standing.failed) return;

@@ -8,7 +8,7 @@
 namespace firn::metadata {
 namespace {
 
-/// A snapshot nobody has asked for in so long is let go, and the files it holds with it.
+/// A snapshot that is not requested for this long is released, with its files.
 constexpr std::chrono::seconds kSnapshotIdle{60};
 /// Before a failed fetch is reported: the leader offers the next at once.
 constexpr std::chrono::milliseconds kFetchPause{500};

@@ -25,7 +25,7 @@ Result<std::vector<PosixFile>> lock(const std::vector<Node::Drive>& drives) {
   return locks;
 }
 
-/// What is known of a group, and that it can be forced.
+/// Reads a group's Raft state, and checks that its membership can be forced.
 Result<Node::ForcedMembership::Group> look(const RaftLog& log) {
   std::vector<std::uint64_t> voters;
   TRY_LET(const auto standpoint, log.standpoint(voters));

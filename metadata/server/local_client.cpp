@@ -20,12 +20,11 @@
 namespace firn::metadata {
 namespace {
 
-/// Keys that one command deletes, so that others get their turn. Where nobody has asked for the objects in years, that
-/// is two or three seeks for each.
+/// The most keys per delete command, so that other commands get a turn. A cold object costs two or three seeks.
 constexpr std::size_t kKeysDeletedAtOnce = 100;
-/// What one sweep of a deleted bucket's uploads drops, for the same reason.
+/// The most rows per sweep of a deleted bucket's uploads, for the same reason.
 constexpr std::uint32_t kSweepRows = 100;
-/// The other nodes say what time it is within milliseconds; those of the release before never do.
+/// Other nodes report their time within milliseconds. Older releases never do.
 constexpr std::chrono::seconds kTimePatience{2};
 constexpr std::chrono::milliseconds kTimeLook{5};
 constexpr const char* kNoRoomForMarker =
@@ -79,7 +78,7 @@ std::string LocalClient::encode(Operation operation, std::uint32_t level) {
 }
 
 Task<> LocalClient::catch_up() {
-  // What the log had before this start may have raised the epoch that commands are made under.
+  // Entries from before this start may have raised the epoch that commands must carry.
   if (parts_.log.reads_need_barrier()) CO_TRY(co_await await_read_barrier(parts_.log));
   const auto end = std::chrono::steady_clock::now() + kTimePatience;
   while (!parts_.time_is_known() && std::chrono::steady_clock::now() < end) {
@@ -272,11 +271,10 @@ void LocalClient::sweep(BucketId bucket) {
 }
 
 void LocalClient::sweep_on(BucketId bucket) {
-  // Not awaited by anybody: a sweep that fails, or that a stop cuts short, is resumed by the cluster's leader or at the
-  // next start.
+  // Not awaited. The leader or the next start resumes a sweep that fails or is interrupted.
   parts_.log.propose(std::make_unique<CallbackProposal>(
       encode(SweepBucket{.bucket = bucket, .limit = kSweepRows}), [this, bucket](Answer answer) {
-        // Of a stale epoch: the state had not got there when it was made, and has now.
+        // A stale epoch means that the state was behind when the command was built. It has caught up now.
         const bool goes_on = answer ? std::get<SweepState>(*answer).more : answer.code() == Errc::stale_epoch;
         if (goes_on) return sweep_on(bucket);
         if (!answer) log::warn("metadata: sweep of bucket {}: {}", bucket.value, answer.error().detail);

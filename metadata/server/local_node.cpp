@@ -101,7 +101,7 @@ void LocalNode::unlock_drive(DriveIndex drive) {
   locks_.erase(drive);
 }
 
-/// What a first start that was cut short left behind.
+/// Removes the leftovers of an interrupted first start.
 Result<> LocalNode::clear_drives() {
   for (const LogSet::Drive& drive : set_->living()) {
     std::error_code code;

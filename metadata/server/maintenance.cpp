@@ -112,7 +112,7 @@ void Maintenance::run() {
     auto use = parts_.store.use();
     if (!parts_.store.is_open()) return;
     if (parts_.reserve.short_of_space()) {
-      // What it kept for others. Since the start nobody may have looked how far the state on drives goes.
+      // Drop the log retained for other members. The persisted index may not have been read since startup.
       if (persisted_index() == 0) drop_log();
       parts_.log.drop_below(persisted_index());
       parts_.reserve.shrink_to(std::max(state_bytes_ / 2, log_kept_bytes_max_));
@@ -169,7 +169,7 @@ void Maintenance::let_drives_go() {
     warn(spelled(drive) + " is retired but cannot leave the log set", gone);
     return !gone;
   });
-  parts_.mirror.let_go();  // Of those that failed, too.
+  parts_.mirror.let_go();  // Also releases failed drives.
   const std::lock_guard lock(mutex_);
   for (const DriveIndex drive : retiring) retiring_.erase(drive);
   retired_.merge(retiring);

@@ -7,9 +7,9 @@
 namespace firn::metadata {
 namespace {
 
-/// A learner that lacks no more than this is close: it will have the rest before it is asked to vote.
+/// A learner at most this far behind counts as caught up: it will have the rest before it must vote.
 constexpr std::uint64_t kCloseEntries = 1'000;
-/// One that is silent for that long is away.
+/// A member that is silent for this long counts as down.
 constexpr std::chrono::seconds kAbsentAfter{10};
 /// Longer than a leader needs to notice, and much shorter than clients wait.
 constexpr std::chrono::seconds kGoneAfter{3};
@@ -28,7 +28,7 @@ std::optional<MembershipKeeper::Change> MembershipKeeper::look(bool leads, const
   const FirnRaftMember* follower = nullptr;
   const FirnRaftMember* lost = nullptr;
   for (const FirnRaftMember& member : members) {
-    // A new leader gives everybody the whole time.
+    // A new leader gives every member the full timeout.
     auto [heard, first] = heard_.try_emplace(member.id, now);
     if (member.active) heard->second = now;
     if (member.voter) {
@@ -63,8 +63,8 @@ std::optional<MembershipKeeper::Change> MembershipKeeper::admit(const std::vecto
   for (const FirnRaftMember& other : members) {
     if (other.id == member) return std::nullopt;
     if (node_of(other.id) != node_of(member)) continue;
-    // What the node had under that number is lost, and so is the number. But a request may come late, and a machine
-    // that was replaced be switched on again: who is there stays.
+    // The node has lost the state of its old member id, so that id is removed. But a request may be late, or come from
+    // a replaced machine that was switched on again, so an active member stays.
     const auto heard = heard_.find(other.id);
     if (heard == heard_.end() || now - heard->second < kGoneAfter) return std::nullopt;
     return Change{kFirnRaftRemove, other.id};

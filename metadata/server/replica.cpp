@@ -17,7 +17,7 @@
 namespace firn::metadata {
 namespace {
 
-/// They bound the delay of the batch's first answer, and of the read barriers that wait for it.
+/// These limit the delay of the batch's first response, and of the read barriers that wait for it.
 constexpr std::size_t kApplyBatchBytesMax = 1 << 20;
 constexpr std::chrono::milliseconds kApplyBatchTimeMax{1};
 
@@ -66,7 +66,7 @@ Replica::Replica(RocksStore& store, GroupId group, Applier applier, Events event
 
 Replica::~Replica() { stop(); }
 
-/// The index last: whoever waits for it finds the rest.
+/// Publishes the index last, so that a reader that waits for it sees the other fields.
 void Replica::publish(const Progress& progress) {
   shard_epoch_.store(progress.shard_epoch, std::memory_order_release);
   if (feature_level_.load(std::memory_order_relaxed) != progress.feature_level) {

@@ -19,7 +19,7 @@ constexpr int kLooks = 100;
 
 std::filesystem::path incoming_path(const std::filesystem::path& drive) { return drive / "meta" / "incoming"; }
 
-/// A name that leads nowhere but into its directory.
+/// Whether the name cannot escape its directory.
 bool is_plain(const std::string& name) {
   const auto allowed = [](unsigned char c) { return std::isalnum(c) != 0 || c == '-' || c == '.' || c == '_'; };
   return !name.empty() && name != "." && name != ".." && std::ranges::all_of(name, allowed);
@@ -101,7 +101,7 @@ Result<> StateSnapshot::read(std::size_t file, std::uint64_t offset_bytes, Mutab
   if (file >= files_.size() || offset_bytes + bytes.size() > files_[file].bytes) {
     return error(Errc::invalid_argument, "range exceeds the snapshot file");
   }
-  // Before its first byte goes out: what has to be read twice is in the page cache the second time.
+  // Verify the file just before sending it, so that the second read hits the page cache.
   if (offset_bytes == 0) TRY(check(file));
   return read_copy(file, offset_bytes, bytes);
 }

@@ -35,7 +35,7 @@ std::optional<Hasher> hasher_of(ChecksumAlgorithm algorithm) {
 /// The library's own streams: beside the MD5 that every body has, faster ones would save nothing.
 struct RunningChecksum::Xxhash {
   XXH64_state_t xxh64;
-  XXH3_state_t xxh3;  // Of 64 and of 128 bits, which differ in the digest alone.
+  XXH3_state_t xxh3;  // For both 64 and 128 bits, which differ only in the digest.
 };
 
 RunningChecksum::RunningChecksum(ChecksumAlgorithm algorithm) : algorithm_(algorithm), hasher_(hasher_of(algorithm)) {

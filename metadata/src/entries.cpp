@@ -22,7 +22,7 @@ Task<Revision> change_entries(Client& client, ChangeEntries command) {
   if (first.code() != Errc::ambiguous) co_return first;
   for (int attempt = 1; attempt < kAttemptsMax; ++attempt) {
     Result<Revision> repeated = co_await client.execute(command);
-    // Only a decision of apply shows what became of the first attempt. Other errors leave it unknown.
+    // Only a result from apply resolves the first attempt. After other errors its outcome is still unknown.
     const std::optional<Errc> code = repeated.code();
     if (!code || code == Errc::revision_mismatch || code == Errc::stale_attempt) co_return repeated;
   }

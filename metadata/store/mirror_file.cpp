@@ -54,7 +54,7 @@ Result<> MirrorWriter::on_parts(Work work, Done done) {
   }
   // At a stop a full drive is waited for no longer. That makes it no bad one: this file is not finished, on any drive.
   if (full_) return *full_;
-  // Not what `parts_` has by now: a drive that joined since has nothing of it.
+  // The current `parts_` is no evidence: a drive that joined since did not get this write.
   if (on_some) return {};
   return failed.empty() ? error(Errc::durability_unavailable, "no drive with the metadata state is left")
                         : failed.front().second;
@@ -177,7 +177,7 @@ Result<std::size_t> MirrorReader::read_from_any(std::uint64_t offset_bytes, Muta
     });
   }
   const std::vector<Result<>> results = on_copies(reads);
-  // What fails everywhere says something of the read, not of the drives.
+  // A failure on all members is the read's fault, not the drives'.
   const bool on_some = std::ranges::any_of(results, &Result<>::has_value);
   Result<std::size_t> count = error(Errc::durability_unavailable, "no drive with the metadata state is left");
   for (std::size_t i = 0; i < members.size(); ++i) {

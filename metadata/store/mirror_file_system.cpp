@@ -184,7 +184,7 @@ class MirrorFileSystem final : public rocksdb::FileSystemWrapper {
     return io_status(size);
   }
   IOStatus GetFileModificationTime(const std::string&, const IOOptions&, uint64_t* time, IODebugContext*) override {
-    *time = 0;  // Only asked for by what is off here: periodic compaction and archived logs.
+    *time = 0;  // Used only by disabled features: periodic compaction and archived logs.
     return IOStatus::OK();
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) override {

@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kCopyBytes = 1 << 20;
 /// A table ends with what names all the rest of it: two of the same length and end are the same.
 constexpr std::size_t kTailBytes = 64 << 10;
-/// It is waiting for drives, which are the faster the more they are asked for at once.
+/// The comparison is I/O-bound, and drives are faster with concurrent requests.
 constexpr std::size_t kComparedAtOnce = 16;
 
 /// The last `length` bytes.
@@ -36,12 +36,12 @@ Result<bool> same_end(const MirrorSource& source, StateDirectory& to, const std:
   return count == length && std::ranges::equal(end.view(), to_end.view());
 }
 
-/// What is copied: the first `bytes_max` bytes of a source's open file.
+/// The source of a copy: the first `bytes_max` bytes of an open file.
 struct CopiedFile {
   const MirrorSource& source;
   const StateFile& file;
   std::uint64_t bytes_max = ~std::uint64_t{0};
-  std::optional<std::uint64_t> xxh3;  ///< Of these bytes, where it is known.
+  std::optional<std::uint64_t> xxh3;  ///< The checksum of these bytes, if known.
 };
 
 /// Errc::corrupt when they are not those that were written.
@@ -93,7 +93,7 @@ Result<> StateMirror::copy_file(const Member& from, StateDirectory& to, const st
   return to.rename(name + kUnfinished, name);
 }
 
-/// Files being written: what they have so far, and a part for what comes.
+/// Copies the current contents of files being written, and adds the member to their writers.
 Result<> StateMirror::attach_writers(const Member& member) {
   std::set<MirrorWriter*> writers;
   {
@@ -126,7 +126,7 @@ Result<std::unique_ptr<StateFile>> StateMirror::copy_written(const MirrorWriter&
   return copied;
 }
 
-/// Files nobody writes and nobody is about to remove.
+/// The files that are neither being written nor pending removal.
 Result<std::vector<std::string>> StateMirror::settled_files() {
   TRY_LET(std::vector<std::string> names, list());
   std::set<std::string> skipped;
@@ -207,8 +207,8 @@ Result<> StateMirror::copy_tables(const Member& member, const Sums& sums, std::v
     TRY_LET(const bool was_copied, copy_table(member, name, sum == sums.end() ? nullptr : &sum->second));
     if (was_copied) copied.push_back(name);
   }
-  // What the first member has lost, the drive that joins or another may still have. Where none has it, reading back
-  // says so.
+  // The joining drive or another member may still have a file that the first member lost. If none has, verification
+  // reports it.
   for (const auto& [name, sum] : sums) {
     if (std::ranges::binary_search(names, name)) continue;
     const Result<bool> was_copied = copy_table(member, name, &sum);
@@ -218,7 +218,7 @@ Result<> StateMirror::copy_tables(const Member& member, const Sums& sums, std::v
   return {};
 }
 
-/// CURRENT last, when all that it leads to is there: until then an older state of the member stays whole.
+/// Copies CURRENT last, after all files that it references. Until then the member's older state stays valid.
 Result<> StateMirror::copy_small_files(const Member& member) {
   constexpr char kCurrent[] = "CURRENT";
   TRY_LET(const std::vector<std::string> names, settled_files());

@@ -20,7 +20,7 @@ class PosixStateFile final : public StateFile {
   Result<> sync() override { return file_.sync_data(); }
   Result<> truncate(std::uint64_t bytes) override { return file_.truncate(bytes); }
   Result<std::size_t> read(std::uint64_t offset_bytes, MutableBytes bytes) const override {
-    // Mostly it is there, and nobody else need be woken for it.
+    // The data is usually cached, which avoids waking another thread.
     const Result<std::size_t> cached = file_.read_cached(offset_bytes, bytes);
     return cached ? cached : file_.read_some(offset_bytes, bytes);
   }

@@ -49,7 +49,7 @@ constexpr std::uint64_t kScaledReserveBytesMin = 4 << 20;
 /// each other, and each lookup reads one again.
 constexpr std::size_t kCacheShardBytesMin = 16 << 20, kCacheShardsMax = 64;
 
-/// In one cache with the rows, bodies that are read once would evict those.
+/// In a shared cache, bodies that are read once would evict rows.
 std::size_t blob_cache_bytes(const RocksStore::Options& options) { return options.block_cache_bytes / 8; }
 
 /// XXH3-64 of each file as it is written, kept in the manifest: what copies on several drives are compared with.
@@ -117,7 +117,7 @@ rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   db.file_checksum_gen_factory = std::make_shared<Xxh3GeneratorFactory>();
   db.info_log = std::make_shared<WarningLogger>();
   db.info_log_level = rocksdb::WARN_LEVEL;
-  // Nothing that wakes up when nobody asks.
+  // No periodic background work.
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.skip_stats_update_on_db_open = true;
@@ -143,7 +143,7 @@ rocksdb::ColumnFamilyOptions rocks_family_options(Family family, const RocksStor
   table.checksum = rocksdb::kXXH3;
 
   rocksdb::ColumnFamilyOptions out;
-  out.write_buffer_size = options.memtable_bytes;  // What really bounds it is the sum over all families.
+  out.write_buffer_size = options.memtable_bytes;  // The effective limit is the total over all families.
   out.max_write_buffer_number = 4;
   out.arena_block_size = 64 << 10;  // Eight families: the default would take 8 MiB when nothing is stored.
   if (family == Family::current || family == Family::extents) {

@@ -13,8 +13,8 @@
 namespace firn::metadata {
 namespace {
 
-/// What the scans of one read on an io thread may look at: a page of 1,000 rows and the one that tells of another page;
-/// some 0.6 ms, less than it takes to write that page out as XML.
+/// The scan budget of one read on an io thread: a page of 1,000 rows, plus one to detect truncation. About 0.6 ms, less
+/// than serialising the page as XML.
 constexpr std::uint64_t kStepsMax = 1'024;
 /// A seek costs as much as some eight rows.
 constexpr std::uint64_t kStepsOfSeek = 8;
@@ -22,7 +22,7 @@ constexpr std::uint64_t kStepsOfSeek = 8;
 constexpr std::uint64_t kRemovedRowsMax = 16;
 /// As many as there are copies of a file, about.
 constexpr int kAttempts = 4;
-/// As many as a hard disk sorts by their place. Their threads take a millisecond to begin, less than one of its seeks.
+/// The queue depth that a hard disk reorders. Starting the threads takes a millisecond, less than one seek.
 constexpr std::size_t kReadsAtOnce = 32;
 
 rocksdb::Slice slice(std::string_view text) { return {text.data(), text.size()}; }
@@ -133,7 +133,7 @@ class RocksCursor final : public Cursor {
   template <class Go>
   void settle(Go go) {
     for (int attempt = 1; attempt < kAttempts && !iterator_->Valid() && iterator_->status().IsCorruption(); ++attempt) {
-      // A new iterator sees what is there now, unless the reader has a snapshot.
+      // A new iterator sees the current state, unless the reader has a snapshot.
       if (!reader_.heals(iterator_->status())) return;
       reopen();
       go();

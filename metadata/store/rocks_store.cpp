@@ -48,7 +48,7 @@ Error rocks_error(const rocksdb::Status& status, std::string_view doing) {
   return error(Errc::io_error, detail);
 }
 
-/// What RocksDB tells us from its own threads.
+/// Receives RocksDB's events, on its threads.
 class RocksStore::Listener final : public rocksdb::EventListener {
  public:
   explicit Listener(const Events& events) : events_(events) {}
@@ -144,7 +144,7 @@ Result<> RocksStore::commit(const Transaction& transaction) {
 
 Result<> RocksStore::count_removals(std::uint64_t removals) {
   if (removals_.fetch_add(removals) + removals < options_.removals_per_flush) return {};
-  // Removals in memory are crossed one by one by every scan. Flushed, they are merged away with what they remove.
+  // Every scan steps over each tombstone in the memtable. Once flushed, they are compacted away with their rows.
   removals_ = 0;
   return begin_flush();
 }

@@ -176,7 +176,7 @@ Result<bool> StateGuard::read_back_once() {
     before = forgotten_;
   }
   const std::vector<StateMirror::Member> seen = mirror_.members();
-  // What was doomed before the files were listed has been replaced by files of the list.
+  // Files that were pending removal before the listing have been replaced by listed files.
   const std::set<std::string> doomed = mirror_.doomed();
   TRY_LET(const std::vector<LiveFile> files, store_.live_files());
   std::set<std::string> verified;
@@ -200,7 +200,7 @@ Result<bool> StateGuard::read_back_once() {
     verified_ = std::move(verified);
   }
   {
-    // Not while somebody compares one of them: a copy that went before the others would be taken for a lost one.
+    // Not during a comparison: a copy removed before the others would look lost.
     const std::lock_guard checking(checking_);
     mirror_.remove_doomed(doomed);
   }
@@ -215,9 +215,9 @@ Result<> StateGuard::read_back_all() {
 
 Result<std::vector<std::string>> StateGuard::join(const StateMirror::Member& member) {
   TRY(store_.hold_deletions());
-  forget();  // Before, for whoever is at it now and takes the drive for the member that it was,
+  forget();  // Invalidates running verifications, which assume the drive's old contents.
   Result<std::vector<std::string>> copied = join_held(member);
-  forget();  // and after, for whoever began meanwhile.
+  forget();  // Invalidates those that started during the join.
   TRY(store_.resume_deletions());
   return copied;
 }

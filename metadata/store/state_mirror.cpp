@@ -65,7 +65,7 @@ void StateMirror::let_go() {
   const std::lock_guard open(open_mutex_);
   for (MirrorReader* const reader : readers_) reader->forget_lost_member();
   for (MirrorWriter* const writer : writers_) {
-    // One that is writing may wait for space, perhaps for that which our caller makes. It does this at its next write.
+    // An active writer may be waiting for the space that the caller frees. It drops lost members at its next write.
     const std::unique_lock lock(writer->mutex_, std::try_to_lock);
     if (lock) writer->forget_lost_members();
   }
@@ -82,7 +82,7 @@ Result<> StateMirror::on_all(Work work) {
     if (!results[i]) failed.emplace_back(members[i], results[i].error());
   }
   if (members.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");
-  // What fails everywhere says something of the call, not of the drives.
+  // A failure on all members is the call's fault, not the drives'.
   if (failed.size() == members.size()) return failed.front().second;
   const bool stopping = waiting_stopped_.load(std::memory_order_acquire);
   Result<> full;
@@ -98,7 +98,7 @@ Result<> StateMirror::on_all(Work work) {
 
 std::vector<Result<>> StateMirror::call(const std::vector<Member>& members,
                                         const std::vector<std::function<Result<>()>>& calls) {
-  // One that is joining is no copy yet for which another could be given up.
+  // A joining member is incomplete, so its success does not justify abandoning another.
   const std::vector<Member> whole = this->members();
   const auto is_whole = [&](std::size_t i) { return std::ranges::find(whole, members[i]) != whole.end(); };
   std::vector<Result<>> results = on_copies(calls, {.is_whole = is_whole});

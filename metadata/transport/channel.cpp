@@ -14,7 +14,7 @@
 namespace firn::metadata::transport {
 namespace {
 
-/// How failures travel. What is not here is an answer nobody can act on: the peer is not there for us.
+/// Maps errors to gRPC status codes. Any other status means that the peer is unreachable.
 struct Row {
   Errc code;
   grpc::StatusCode status;
@@ -28,7 +28,7 @@ constexpr auto kRows = std::to_array<Row>({
     {Errc::drive_unreachable, grpc::StatusCode::UNAVAILABLE},
 });
 
-/// What is said, mostly by gRPC, of a peer that can't be spoken to, and what it means to people.
+/// Translates connection errors, mostly gRPC's, into explanations for the operator.
 struct Hint {
   std::string_view said;
   std::string_view means;
@@ -44,7 +44,7 @@ constexpr auto kHints = std::to_array<Hint>({
 
 using Provider = std::shared_ptr<grpc::experimental::CertificateProviderInterface>;
 
-/// What serves connections that are made later, when the files change.
+/// Reloads the TLS files for new connections when they change.
 Provider follow_files(const PeerTls& tls) {
   constexpr unsigned kLookEverySeconds = 1;
   return std::make_shared<grpc::experimental::FileWatcherCertificateProvider>(tls.key_path, tls.certificate_path,

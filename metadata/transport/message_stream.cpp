@@ -53,7 +53,7 @@ void MessageStream::cancel() {
 
 void MessageStream::OnReadInitialMetadataDone(bool ok) {
   if (!ok || !is_proven(context_, *channel_->core_, header_)) {
-    // Not cancelled at once: a refusal that is on its way, and says how to sign, would be lost.
+    // Cancelling at once would lose a rejection in flight, which carries the signing parameters.
     unproven_.Set(std::chrono::system_clock::now() + kRefusalPatience, [stream = weak_from_this()](bool late) {
       const auto self = late ? stream.lock() : nullptr;
       if (self) self->context_.TryCancel();

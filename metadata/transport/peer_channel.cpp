@@ -20,14 +20,14 @@ namespace asio = boost::asio;
 
 namespace {
 
-/// What may wait for a peer, as RaftTransport says.
+/// The per-peer queue limit that RaftTransport documents.
 constexpr std::size_t kQueuedBytesMax = 64 << 20;
 /// One write: several small messages, or a single one of 8 MiB.
 constexpr std::size_t kBatchBytes = 1 << 20;
 constexpr std::chrono::milliseconds kStreamRetry{100};
 /// The first attempt may only learn the nonce.
 constexpr int kAttempts = 2;
-/// How long a channel is tried that reaches nobody: gRPC asks ever less often for a name that leads nowhere.
+/// How long a channel that cannot connect is kept. gRPC backs off ever longer on a name that does not resolve.
 constexpr std::chrono::seconds kChannelPatience{5};
 
 }  // namespace

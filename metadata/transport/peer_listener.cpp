@@ -30,7 +30,7 @@ using boost::system::error_code;
 constexpr std::chrono::milliseconds kAcceptPause{100};
 /// gRPC closes what was cut within it.
 constexpr std::chrono::milliseconds kRoomPause{20};
-/// What a stranger sends in between is beyond its bound.
+/// An unauthenticated peer can exceed its byte limit between two polls.
 constexpr std::chrono::milliseconds kLookPause{50};
 
 /// Linux's, of which glibc has the beginning.
@@ -44,7 +44,7 @@ static_assert(offsetof(TcpInfo, bytes_received) == 128);
 class Held {
  public:
   Held(int descriptor, ino_t inode) : own_(::fcntl(descriptor, F_DUPFD_CLOEXEC, 0)) {
-    // Without a descriptor for us nothing can be told: it may be there.
+    // If no descriptor is available for the check, assume that the connection still exists.
     gone_ = own_ < 0 ? errno == EBADF : inode_of(own_) != inode;
   }
   ~Held() {
@@ -192,7 +192,7 @@ bool PeerListener::has_room() {
   if (strangers_.size() < bounds_.count_max) return true;
   std::erase_if(strangers_, [](const Stranger& each) { return Held(each.descriptor, each.inode).gone(); });
   if (strangers_.size() < bounds_.count_max) return true;
-  // Half of them: a peer among the others has some time to prove itself, however fast more come.
+  // Close only half, so that a real peer among the rest has time to authenticate during a flood.
   for (std::size_t i = 0; i < (strangers_.size() + 1) / 2; ++i) {
     const Held connection(strangers_[i].descriptor, strangers_[i].inode);
     if (!connection.gone()) connection.cut();

@@ -111,10 +111,9 @@ Result<> Transport::listen(const std::string& host, std::uint16_t port) {
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(kMessageBytesMax);
   builder.SetMaxSendMessageSize(kMessageBytesMax);
-  // Peers compress nothing. Inflated, a small message of a stranger could take all memory before he has to prove
-  // anything.
+  // Peers never compress. A decompression bomb could exhaust memory before its sender authenticates.
   builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
-  // Peers ask every few seconds whether this node is there, also when nothing else is to be said.
+  // Peers send keep-alive pings every few seconds, even when idle.
   builder.AddChannelArgument(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   builder.AddChannelArgument(GRPC_ARG_HTTP2_MIN_RECV_PING_INTERVAL_WITHOUT_DATA_MS, kPingsEveryMs);
   PeerListener::Server acceptor = add_acceptor(builder, credentials_.server);

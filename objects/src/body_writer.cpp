@@ -83,7 +83,7 @@ class Digests {
   std::string md5_;
 };
 
-/// The bytes have ended: compares what they are with what was promised, and notes it in `stored`.
+/// At the end of the body: compares its digests with the expected ones, and records them in `stored`.
 Result<> conclude(const Integrity& integrity, BodySource& source, Digests& digests, StoredBody& stored) {
   const std::string& md5 = digests.md5();
   if (!integrity.md5.empty() && integrity.md5 != md5) return error(Errc::bad_digest, to_base64(md5));

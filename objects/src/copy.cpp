@@ -10,7 +10,7 @@ namespace firn::objects {
 
 namespace {
 
-/// What the copy says of itself: the request's attributes, with what its directives keep of the source.
+/// The copy's attributes: the request's, plus those that its directives keep from the source.
 metadata::Attributes attributes_of_copy(const CopyRequest& request, const metadata::Object& source) {
   metadata::Attributes attributes = request.attributes;
   if (request.keep_attributes) {
@@ -40,8 +40,7 @@ metadata::PutObject copy_of(const CopyRequest& request, const metadata::Object& 
           .cause = request.cause};
 }
 
-/// Decided for good when the copy is committed. But that may be minutes from now, when the client has long been told
-/// 200.
+/// An early check. The commit decides, but that may be minutes after the client has received 200.
 Task<> expect_conditions(metadata::Client& metadata, const CopyRequest& request) {
   if (request.conditions.empty()) co_return Unit{};
   const auto current = co_await metadata.find_object(request.bucket, request.key, false);

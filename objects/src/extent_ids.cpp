@@ -86,7 +86,7 @@ bool ExtentIds::is_drained(const Lease& lease) const {
   return lease.abandoned == 0 || std::chrono::steady_clock::now() - lease.abandoned_at >= options_.late_append_max;
 }
 
-/// One that is not drained can't be closed, and is no reason.
+/// Ignores leases that are not drained, since they cannot be closed.
 bool ExtentIds::has_old() const {
   const std::lock_guard lock(mutex_);
   if (stopped_ || !current_) return false;
@@ -113,7 +113,7 @@ Task<> ExtentIds::rotate() {
   auto granted = co_await metadata_.rotate_lease(gateway_, closing);
   const std::lock_guard lock(mutex_);
   rotating_ = false;
-  // Not open: closed by an attempt whose answer was lost. Either way nothing more is owed for it.
+  // stale_lease: an attempt whose response was lost has closed it. Either way the lease is closed.
   if (granted || granted.code() == Errc::stale_lease) {
     std::erase_if(draining_, [closing](const auto& l) { return l->id == closing; });
   }

@@ -14,8 +14,8 @@ namespace asio = boost::asio;
 constexpr std::size_t kWorthwhileBytes = 8 * 1024;
 /// More bodies than the widest vector unit has lanes need not be waited for.
 constexpr std::size_t kTogetherMax = 16;
-/// Turns of the event loop without a newcomer, after which bytes no longer wait for company: in the first the loop asks
-/// which sockets are ready, in the second it reads from them.
+/// Bytes stop waiting for other bodies after this many event loop turns without a new one. The first turn polls the
+/// sockets, and the second reads them.
 constexpr unsigned kQuietTurns = 2;
 /// So many bytes wait one turn more: company halves the long time that they take, and another client may need a moment
 /// to send its next.

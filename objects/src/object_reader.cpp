@@ -28,7 +28,7 @@ class SliceReader final : public ObjectReader {
               std::uint64_t length_bytes)
       : volumes_(volumes), cache_(std::move(cache)), runs_(std::move(runs)), length_bytes_(length_bytes) {}
 
-  /// Extents that it reads stay on the drives until it is gone, whoever deletes the object meanwhile.
+  /// Keeps the reader's extents on the drives until it is destroyed, even if the object is deleted.
   void count_among(std::shared_ptr<OpenReads> reads, std::uint64_t next_freed) {
     const auto run = std::ranges::find_if(runs_, [](const Run& each) { return !each.parts.empty(); });
     if (run != runs_.end()) open_.emplace(std::move(reads), metadata::group_of(run->parts.front().id), next_freed);

@@ -23,9 +23,8 @@ bool keeps_too_much(const std::vector<metadata::Slice>& slices, std::uint64_t ra
   return range_bytes < kept_bytes / 2;
 }
 
-/// The checksum of a part that is a range of `source`: the source's own where it fits; read for when the client asked
-/// for an algorithm; none where only Firn chose one, because a copy by reference is worth more than a default nobody
-/// asked for.
+/// The checksum of a part copied from a range of `source`. Reuses the source's if it applies, and reads the data if the
+/// client requested an algorithm. Omitted if the algorithm is only Firn's default, so that the copy stays by reference.
 Task<metadata::Checksum> checksum_of_part(Store& store, const PartCopyRequest& request, const metadata::Object& source,
                                           ByteRange range) {
   const ChecksumAlgorithm algorithm = request.upload.checksum_algorithm;

@@ -22,7 +22,7 @@ constexpr std::size_t kBytesPerBucket = 256;
 
 struct Cached {
   BucketSettingsPtr settings;
-  std::uint64_t generation = 0;  ///< Of the bucket's group, before the settings were read.
+  std::uint64_t generation = 0;  ///< The generation of the bucket's group before the settings were read.
   std::size_t bytes = 0;
 };
 

@@ -109,7 +109,7 @@ Task<metadata::Bucket> Store::find_bucket(std::string_view name, metadata::ReadT
   co_return bucket;
 }
 
-// What the metadata tier answers by itself goes straight through, without a coroutine frame of its own.
+// Pure metadata operations are forwarded without an extra coroutine frame.
 
 Task<> Store::delete_bucket(std::string_view name) { return metadata_.delete_bucket(name); }
 

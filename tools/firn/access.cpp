@@ -56,7 +56,7 @@ AccessFlags access_flags(const Arguments& arguments) {
 Result<config::Config> server_config(const AccessFlags& flags, const Environment& environment) {
   config::Services unused;
   TRY_LET(config::Config server, load_settings(flags, environment, unused));
-  // It looks names up. Where it can't be told, the server may still be the one that listens by default.
+  // This needs DNS lookups. If it fails, the server may still be at the default address.
   const bool asked = !flags.endpoint.empty() || !value_of(environment, "FIRN_ENDPOINT").empty();
   if (!asked) (void)server::settle_own_node(server);
   return server;

@@ -32,7 +32,7 @@
 
 namespace {
 
-/// Exit codes: 1 when the start failed, 2 when what it was told makes no sense (as shells do).
+/// Exit codes: 1 if startup failed, 2 for a usage error (as in shells).
 constexpr int kStartFailed = 1;
 constexpr int kUsage = 2;
 /// No exit code: the process starts again.

@@ -66,7 +66,7 @@ Task<Admission::Reservation> Admission::take(std::uint64_t bytes, std::chrono::m
   waiter.bytes = bytes;
   waiter.timer.expires_after(patience);
   waiter.place = line.waiters.insert(line.waiters.end(), &waiter);
-  // In line first, then one more look: whoever gives back between the two sees the line, or we see the bytes.
+  // Enqueue, then check again: a concurrent release either sees the queue, or this check sees its bytes.
   ++line.length;
   ++waiting_;
   serve(line);
@@ -96,7 +96,7 @@ void Admission::leave(Line& line, Waiter& waiter) {
     line.waiters.erase(waiter.place);
     --line.length;
     --waiting_;
-    serve(line);  // Who stood behind may want less.
+    serve(line);  // The next waiter may need less.
   } else if (waiter.granted) {
     give_back(waiter.bytes);
   }

@@ -8,11 +8,11 @@ namespace firn::volume {
 
 namespace {
 
-/// What is read before the caller has come back once: who asks for an open-ended range often hangs up after the head.
+/// The read-ahead before the caller's second read. Clients of open-ended ranges often disconnect after the head.
 constexpr std::uint64_t kFirstReadBytes = 1ULL << 20;
 /// Grown to by doubling: one whole stripe of k = 4, so that all its drives work at once.
 constexpr std::uint64_t kReadAheadBytes = 4ULL << 20;
-/// What a reader may always hold, also when others have used the budget up: it then gets on, only not fast.
+/// A reader may hold this much even if the budget is exhausted, so that it always makes progress.
 constexpr std::uint64_t kUnbudgetedBytes = 64ULL << 10;
 
 }  // namespace
@@ -41,7 +41,7 @@ Task<ByteView> PieceReader::next() {
 
   Piece& piece = pieces_.front().piece;
   CO_TRY(co_await arrival(piece));
-  // Once the caller has bytes it can only break off: an error in what was to be read first is told before.
+  // Once the caller has bytes, it can only abort its response. So report errors in the initial read-ahead first.
   if (first) {
     for (std::size_t i = 1; i < pieces_.size(); ++i) CO_TRY(co_await arrival(pieces_[i].piece));
   }

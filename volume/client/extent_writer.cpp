@@ -11,8 +11,8 @@ namespace firn::volume {
 
 namespace {
 
-/// Records being appended beyond the one being filled and the stripe's parity: a whole stripe of 4+2, so that the next
-/// one may come in while all six drives are busy.
+/// The records in flight, besides the one being filled and the parity. A full 4+2 stripe, so that the next can be
+/// received while all six drives are busy.
 constexpr std::uint64_t kChunksInFlight = 6;
 constexpr std::uint64_t kAppendingBytesMax = kChunksInFlight * (kPageBytes + kChunkBytesMax);
 
@@ -112,7 +112,7 @@ Task<> StripeWriter::begin_stripe() {
 Task<Admission::Reservation> StripeWriter::stripe_memory(std::uint64_t bytes) {
   if (stripe_ > 0) {
     Admission::Reservation more = core_->admission().try_take(bytes);
-    // Where there is none, that of the last stripe does, which comes back with its appends: nobody else is waited for.
+    // If no memory is free, reuse the previous stripe's as its appends complete. This waits for no other writer.
     while (!more && flight_->reserved_bytes() < bytes && flight_->under_way() > 0) {
       const RequestLoad::Wait counted;
       co_await flight_->change();
@@ -122,7 +122,7 @@ Task<Admission::Reservation> StripeWriter::stripe_memory(std::uint64_t bytes) {
     if (more) co_return more;
     if (kept.bytes() >= bytes) co_return kept.split(bytes);
   }
-  // The first stripe, or, of many data shards, a last one that needs more than those before.
+  // The first stripe or, with many data shards, a last stripe that needs more than the previous ones.
   co_return co_await core_->admission().take(bytes, core_->options().admission_wait);
 }
 
@@ -184,7 +184,7 @@ void StripeWriter::digest(std::uint32_t end) {
   const ByteView fresh = chunk_.payload().subspan(digested_, end - digested_);
   checksum_blocks(chunk_.header(), digested_ / kBlockBytes, fresh);
   if (ends_group()) add_to_parity(digested_, end);
-  // Of the stripe's last chunk: so far the parity is what it will be.
+  // In the stripe's last chunk, the parity up to `end` is final.
   if (ends_stripe()) digest_parity(end);
   digested_ = end;
 }

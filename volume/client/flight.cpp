@@ -121,7 +121,7 @@ Result<Flight::Target> Flight::target(std::uint8_t shard) {
   auto& onward = onward_[shard];
   if (!onward && place_has_moved(view, shard)) onward = Onward{held, view.find_set(extent_.set)->members[shard]};
   if (onward && place_has_moved(view, shard)) {
-    // What went to the drive before it does not make this record one of the drive it moves to.
+    // This record must reach the move's target, even though earlier records went to the source.
     if (!onward->service()) return error(Errc::drive_unreachable, "absent");
     return Target{onward->service(), view.find_set(extent_.set)->epoch};
   }
@@ -201,7 +201,7 @@ boost::asio::awaitable<void> Flight::sync(std::shared_ptr<Flight> self, DriveInd
 void Flight::lose(erasure::ShardMask shards, DriveIndex drive, const Error& failure) {
   lost_ |= shards;
   if (failure.code == Errc::drive_full) {
-    // Whoever tries again is served by another set, if one has room.
+    // A retry uses another set, if one has space.
     const Errc code = core_->drive_is_full(drive) ? Errc::slow_down : Errc::insufficient_storage;
     if (!failure_) failure_ = error(code, spelled(drive) + " is full");
   } else if (drive_is_to_blame(failure.code)) {
@@ -267,7 +267,8 @@ Flight::Verdict Flight::judge(const View& view) {
   if (!set || set->shape != extent_.shape) return Verdict::too_few;
   erasure::ShardMask safe = 0;
   for (std::uint8_t shard = 0; shard < extent_.shape.total(); ++shard) {
-    // Its place has returned. Metadata would take it for whole: today's drive is that of the extent's epoch.
+    // The slot has moved back. The metadata would count the shard as complete, since its drive matches the extent's
+    // epoch.
     if (onward_[shard] && set->members[shard] == drives_[shard]) lost_ |= shard_bit(shard);
     const bool lost = lost_ & shard_bit(shard);
     const bool in = counts(view, shard);

@@ -220,7 +220,7 @@ void Piece::settle_for_rebuilt() {
   detour_.release();
 }
 
-/// The shard itself came: what others were asked for meanwhile is not kept.
+/// The wanted shard has arrived, so drop the reads of other shards.
 void Piece::settle_for_own() {
   report_missing();
   reads_.assign({own_});

@@ -12,13 +12,13 @@ namespace firn::volume {
 
 namespace {
 
-/// What one drive is to forget.
+/// The extents to remove from one drive.
 struct Order {
   std::set<SetId> sets;
   std::vector<ExtentId> extents;
 };
 
-/// What the drives that are being told have in common. Shared with them: they may outlive a caller that gives up.
+/// State shared by the per-drive removals, which may outlive a cancelled caller.
 struct Round {
   std::shared_ptr<const View> view;  // Keeps the services alive.
   std::map<DriveIndex, Order> orders;
@@ -34,7 +34,7 @@ struct Round {
   }
 };
 
-/// Those that have places in the set, and those that shards still move from.
+/// The set's drives, and the sources of its unfinished moves.
 std::set<DriveIndex> holders(const StripeSet& set) {
   std::set<DriveIndex> drives(set.members.begin(), set.members.end());
   for (const Move& move : set.moves) {

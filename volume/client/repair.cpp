@@ -14,13 +14,13 @@ namespace firn::volume {
 
 namespace {
 
-/// A record written by repair, and what must be found in its place.
+/// A record written by repair, and its expected content.
 struct Rewritten {
   RecordPlace place;
   std::uint64_t content = 0;
 };
 
-/// Of all block checksums: two records with the same have the same payload.
+/// A hash of all block checksums. Equal hashes mean equal payloads.
 std::uint64_t content_of(const RecordHeader& header) { return xxh3(std::as_bytes(std::span(header.block_xxh3))); }
 
 Result<Extent> find_extent(const View& view, const ExtentPart& part) {
@@ -30,7 +30,7 @@ Result<Extent> find_extent(const View& view, const ExtentPart& part) {
   return Extent(part.id, part.set, set->shape, part.length_bytes);
 }
 
-/// Appends what differs from what the good shards say. Adds to `rewritten` what is under way.
+/// Appends the records that differ from the data rebuilt from the good shards, and adds them to `rewritten`.
 Task<> rewrite_stripe(std::shared_ptr<Core> core, Flight& flight, std::uint32_t stripe, erasure::ShardMask wanted,
                       std::vector<Rewritten>& rewritten) {
   StripeCheck check(core, flight.extent(), stripe);
@@ -77,7 +77,7 @@ Task<erasure::ShardMask> repair_extent(std::shared_ptr<Core> core, ExtentPart pa
   const std::shared_ptr<const View> view = core->view();
   CO_TRY_LET(const Extent extent, find_extent(*view, part));
   wanted &= all_shards(extent.shape);
-  // Shared with the appends: they may outlive a repair that is given up.
+  // Shared with the appends, which may outlive an abandoned repair.
   const auto flight = std::make_shared<Flight>(core, view, extent);
   std::vector<Rewritten> rewritten;
   Result<> failed;
@@ -88,7 +88,7 @@ Task<erasure::ShardMask> repair_extent(std::shared_ptr<Core> core, ExtentPart pa
     if (done.code() == Errc::not_found) co_return done.error();
     if (!done) failed = done;  // A stripe that can't be rebuilt is no reason to leave the others short of a shard.
   }
-  // Those found good as well: a writer or repair that broke off may have left them unsynced.
+  // Sync the good shards too: an interrupted writer or repair may have left them unsynced.
   flight->start_syncs(wanted);
   co_await flight->all_ended();
   CO_TRY(failed);

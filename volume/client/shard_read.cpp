@@ -45,7 +45,7 @@ std::shared_ptr<ShardRead> ShardRead::start(std::shared_ptr<Core> core, std::sha
 boost::asio::awaitable<void> ShardRead::run(std::shared_ptr<ShardRead> self) {
   for (const DriveIndex drive : self->sources_) {
     auto answer = co_await self->view_->service(drive)->read(self->request_.key, self->request_.blocks);
-    // That neither has it is known only when both say so.
+    // The result is not_found only if both drives report it.
     if (answer || self->answer_.code() == Errc::not_found) {
       self->answer_ = std::move(answer);
       self->answered_by_ = drive;
@@ -90,7 +90,7 @@ Result<> ShardRead::verify() const {
 }
 
 void ShardRead::report(const Error& failure) {
-  switch (failure.code) {  // What can't be read of a drive that answers, its node judges.
+  switch (failure.code) {  // Read errors of a responsive drive are left to its own node.
     case Errc::drive_out:
     case Errc::drive_unreachable:
     case Errc::request_timeout:
@@ -99,7 +99,7 @@ void ShardRead::report(const Error& failure) {
     default:
       break;
   }
-  // A drive that is out is repaired as a whole, and what a newer version wrote is not ours to replace.
+  // A drive that is out is repaired in full, and a record from a newer release must not be overwritten.
   if (failure.code == Errc::corrupt || failure.code == Errc::io_error) tell_damage(failure.code);
 }
 

@@ -76,7 +76,7 @@ bool StripeCheck::gone() const {
   for (const auto& read : reads_) {
     if (!read) continue;
     if (read->is_good()) return false;
-    if (!read->is_bad()) continue;  // It has not answered.
+    if (!read->is_bad()) continue;  // Still pending.
     const Errc code = read->failure().code;
     if (code == Errc::not_found) {
       ++denied;

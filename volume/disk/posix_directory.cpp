@@ -20,7 +20,7 @@ namespace {
 
 constexpr mode_t kFileMode = 0600;
 constexpr mode_t kDirectoryMode = 0700;
-constexpr std::uint64_t kStatBlockBytes = 512;  // Of st_blocks, whatever the file system's are.
+constexpr std::uint64_t kStatBlockBytes = 512;  // The unit of st_blocks on every file system.
 /// Larger than any small file of ours; anything beyond is not one.
 constexpr std::size_t kSmallFileBytesMax = 16U << 20;
 /// Zeros written by one call where there is no fallocate: a slow drive must finish well within its timeout.
@@ -93,7 +93,7 @@ Result<std::uint64_t> preallocate(int file, const std::string& path, std::uint64
       failed = fill_holes(file, range);
     }
   }
-  // XFS sets the whole length aside before it sees what the file has: where that is all, a full drive is no obstacle.
+  // XFS reserves the full length before it checks the existing allocation. Ignore ENOSPC if nothing was needed.
   if (failed == ENOSPC && allocated >= range.end()) failed = 0;
   if (failed != 0) return failure(failed, "preallocate " + path);
   if (is_short && ::fsync(file) != 0) return failure(errno, "fsync " + path);

@@ -58,8 +58,8 @@ UringLoop::~UringLoop() {
 Result<> UringLoop::open(unsigned entries) {
   io_uring_params params{};
   params.cq_entries = entries * kCompletionsPerEntry;
-  // One thread submits, so completions need no interrupt of it: they are run when it asks (Linux 6.1 on), and the ring
-  // says when there are any.
+  // With a single submitter, completions need not interrupt it. They run on request (Linux 6.1 and later), and a ring
+  // flag shows that some are pending.
   params.flags =
       IORING_SETUP_CQSIZE | IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_TASKRUN_FLAG;
   int answer = io_uring_queue_init_params(entries, &ring_, &params);
@@ -76,7 +76,7 @@ Result<> UringLoop::open(unsigned entries) {
   answer = io_uring_register_iowq_max_workers(&ring_, threads.data());  // Linux 5.15 and later.
   if (answer < 0) return error(Errc::io_error, describe("io_uring_register_iowq_max_workers", answer));
 
-  // From Linux 5.19 on; before, every request looks for its pages.
+  // Needs Linux 5.19. On older kernels, each request pins its own pages.
   if (io_uring_register_buffers_sparse(&ring_, Buffer::kRegions) != 0) regions_.fill(Pinning::refused);
 
   const int event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -181,9 +181,8 @@ void UringLoop::await_events() {
                           });
 }
 
-/// Linux 7.3 leaves completions for later when another is just being queued behind them. No event tells of these, nor
-/// of any that follow. The ring's flag does, but may be late itself: only who waits for a completion learns whether
-/// there is one.
+/// Linux 7.3 defers completions while another is being queued behind them. No event signals these or any later ones.
+/// The ring's flag does, but may be stale: only waiting for a completion shows whether there is one.
 bool UringLoop::has_left_some() {
   if ((IO_URING_READ_ONCE(*ring_.sq.kflags) & IORING_SQ_TASKRUN) == 0) return false;
   io_uring_cqe* next = nullptr;
@@ -214,7 +213,7 @@ void UringLoop::reap() {
 
 UringLoop::Request& UringLoop::await_answer(DriveCalls& drive, Completion& waiter, io_uring_sqe& sqe) {
   if (drive.begin_request() >= kHandedOverMax) sqe.flags |= IOSQE_ASYNC;
-  // Of a flush it is empty.
+  // Empty for a flush.
   const ByteView memory{reinterpret_cast<const std::byte*>(sqe.addr), sqe.len};  // NOLINT(performance-no-int-to-ptr)
   return pending_.add(drive, waiter, memory, sqe.opcode != IORING_OP_READ && sqe.opcode != IORING_OP_READ_FIXED);
 }

@@ -20,7 +20,7 @@ using boost::system::error_code;
 namespace {
 /// Between looks at whether a name has been looked up.
 constexpr std::chrono::milliseconds kLookEvery{2};
-/// Of one peer that don't end: each holds a thread.
+/// The limit on unfinished lookups per peer. Each holds a thread.
 constexpr std::size_t kLookupsMax = 4;
 }  // namespace
 
@@ -66,7 +66,7 @@ std::shared_ptr<const NameLookup> Dial::look_up(const std::string& host) const {
   return lookup;
 }
 
-/// What the timer may end.
+/// The state that the timeout cancels.
 struct DialAttempt::Shared {
   explicit Shared(asio::io_context& io) : timer(io), socket(io) {}
 

@@ -21,7 +21,7 @@ Error unreachable(NodeId node, const std::string& why) {
   return error(Errc::drive_unreachable, "node " + std::to_string(node.value) + ": " + why);
 }
 
-/// Tells the peer the span of the next request. It owns itself, because that request may be withdrawn.
+/// Sends the span of the next request. The frame owns itself, because that request may be withdrawn.
 class TraceFrame final : public wire::Outgoing {
  public:
   TraceFrame(const trace::Parent& parent, std::uint32_t request) {

@@ -110,13 +110,13 @@ void Peer::lost(const Error& why, Link::Loss how) {
   }
   if (is_news(why.detail, left)) log::warn("node {} is not reachable: {}", node().value, why.detail);
   if (!left && !now_gone) return;
-  // Where connections are ended, as by a node that stops, each of them says so when its answers are through.
+  // If the peer closes its connections, as on a stop, each link detects that after its last response.
   if (left && how == Link::Loss::silent) forget_links(why);
   if (events_->peer_changed) events_->peer_changed(changed);
 }
 
-/// A peer that stays away is tried every second, and each reason is said once: they may take turns, as while a name
-/// still leads to where a pod was.
+/// An unreachable peer is retried every second, and each reason is logged once. Reasons may alternate, for example
+/// while a name still resolves to a pod's old address.
 bool Peer::is_news(const std::string& why, bool left) {
   if (left || said_.size() == kReasonsMax) said_.clear();
   return said_.insert(why).second;

@@ -80,8 +80,8 @@ Task<LocalDrive::Reserved> LocalDrive::reserve(Lane& lane, std::uint64_t record_
       full ? prepare_in_background(lane) : grow_in_background();
       awaited_attempt = lane.attempts + 1;
     }
-    // Whoever waits for a flush sees to it: rewriting asks for one after many records only, and one that is under way
-    // may cover little.
+    // The waiter must request the flush: a rewrite flushes only after many records, and a running flush may cover
+    // little.
     if (unsynced_bytes_ + record_bytes > kUnsyncedBytesMax) flush_in_background();
     co_await room_.wait(lock);
   }
@@ -105,7 +105,7 @@ void LocalDrive::prepare_ahead(Lane& lane) {
     if (std::exchange(lane.grown_ahead_from_bytes, allocated) != allocated) grow_in_background();
     return;
   }
-  // From half on, and once: on a full drive only an append that finds no room asks again.
+  // Prepare once, when the segment is half full. On a full drive, only an append without space retries.
   if (lane.prepared_ahead || lane.may_take_the_spare || lane.current->tail_bytes() < identity_.segment_bytes / 2)
     return;
   lane.prepared_ahead = true;
@@ -289,8 +289,8 @@ Task<> LocalDrive::settle() {
     records.swap(unsettled_);
   }
   if (records.empty()) co_return Unit{};
-  // Repair appends what is there already, but damaged: the old copy dies. New keys lie beyond all others, so this costs
-  // a look at the write buffer; where it would cost a read, the old copy is counted until its segment is rewritten.
+  // Repair appends over a damaged record, whose old copy becomes garbage. New keys sort last, so this check costs one
+  // write buffer lookup. If it would need a disk read, the old copy counts as live until its segment is rewritten.
   std::vector<std::optional<Result<RecordRow>>> earlier;
   earlier.reserve(records.size());
   for (const Written& record : records) earlier.push_back(index_->find_cached(record.key));

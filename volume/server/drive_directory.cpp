@@ -14,7 +14,7 @@
 namespace firn::volume {
 namespace {
 
-/// What a file system, or a format that was cut short, leaves in a directory that is empty for our purposes.
+/// Entries that a file system or an interrupted format leaves in a directory that still counts as empty.
 bool may_be_in_an_empty_one(const std::string& name) {
   return is_harmless_entry(name) || name == kLockFile || name == kIdentityTemporary || name == kRestoreMark;
 }

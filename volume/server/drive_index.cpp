@@ -29,7 +29,7 @@ constexpr std::size_t kListMax = 10'000;
 /// Extents whose records are looked up by one call: some seconds on the slowest disk, and their rows stay in memory.
 constexpr std::size_t kRemovedAtOnce = 100;
 
-/// Asks the index what may take the drive.
+/// Runs an index query that may block on the drive.
 template <class T>
 Task<T> ask(DriveCalls& calls, std::shared_ptr<Index> index, std::function<Result<T>(Index&)> question) {
   std::function<Result<T>()> work = [index = std::move(index), question = std::move(question)] {
@@ -124,7 +124,7 @@ void LocalDrive::found_no_space() {
   run_in_background(&LocalDrive::await_space);
 }
 
-/// Until what found no space is on the drive: whoever changes the index tries as well, but there may be nobody.
+/// Retries the writes that found no space until they succeed. Index changes retry too, but there may be none.
 Task<> LocalDrive::await_space() {
   while (!stopping_) {
     space_timer_.expires_after(kSpacePause);
@@ -178,7 +178,7 @@ Task<> LocalDrive::remove(std::vector<ExtentId> extents) {
     CO_TRY(co_await look_up(batch));
     CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());
     {
-      // What is not in the index yet will not get there: `settle` looks here first.
+      // Drop pending records before they reach the index: `settle` checks `pending_` first.
       const std::lock_guard lock(mutex_);
       if (!pending_.empty()) drop_pending({batch.begin(), batch.end()});
     }
@@ -278,7 +278,7 @@ Task<std::vector<RecordInfo>> LocalDrive::list(RecordKey after, std::size_t limi
   const Pass pass(*this);
   if (stopping_) co_return error(Errc::drive_out, directory_ + " is closed");
   const std::size_t most = std::min(limit, kListMax);
-  // Those first: a record is in the index before it leaves them, so this order misses none.
+  // Read the pending records first. A record is indexed before it stops being pending, so this order misses none.
   using Records = std::vector<RecordInfo>;
   std::function<Result<Records>(Index&)> question =
       [after, most, records = pending_after(after)](Index& index) mutable -> Result<Records> {
@@ -314,7 +314,7 @@ Task<> LocalDrive::rebuild_noted() {
   co_return co_await tell_no_more(std::move(batch));
 }
 
-/// Not flushed: told once more after a crash, it is only noted twice.
+/// Not flushed: after a crash the condition is merely reported twice.
 Task<> LocalDrive::tell_no_more(IndexBatch batch) {
   const Pass pass(*this);
   CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());
@@ -371,7 +371,7 @@ Task<> LocalDrive::keep_reserve() {
   const auto held = co_await disk_->read_small(path);
   if (held || fenced()) co_return Unit{};
   const auto taken = co_await disk_->replace_small(path, std::string(kReserveFileBytes, '\0'));
-  // Tried again with the next epoch. What was written of it goes, or it would take what little there is.
+  // Retried with the next epoch. Remove the partial file, or it would use up the remaining space.
   if (taken.code() == Errc::drive_full) co_return co_await disk_->remove(path + ".tmp");
   co_return taken;
 }
@@ -404,10 +404,10 @@ Task<> LocalDrive::raise_epoch(SetId set, SetEpoch epoch) {
   {
     const std::lock_guard lock(mutex_);
     if (fence_reason_) co_return refusal();
-    if (!epochs_owed_) co_return Unit{};  // Whoever had a turn before has written this one, too, and flushed.
+    if (!epochs_owed_) co_return Unit{};  // An earlier caller has already written and flushed this epoch.
   }
   CO_TRY(co_await write_epochs());
-  // What was admitted before is in the index from here on, so who lists this drive next sees all of the older epochs.
+  // Indexes all appends admitted so far, so that the next listing includes every record of older epochs.
   co_return co_await flush_now();
 }
 

@@ -146,7 +146,7 @@ Task<> Opening::start_over() {
   co_return co_await rebuild_index();
 }
 
-/// As the index has them, with what it lacks.
+/// Loads the segments from the index, and recovers records that are not indexed.
 Task<> Opening::take_segments() {
   CO_TRY(co_await read_recovered());
   CO_TRY(co_await read_segment_rows());
@@ -155,7 +155,7 @@ Task<> Opening::take_segments() {
   co_return co_await recover_segments(end);
 }
 
-/// What came back, or may be missing, since an earlier start that ended before anybody noted it.
+/// Loads the reports of recovered or possibly missing records that an earlier start left unconfirmed.
 Task<> Opening::read_recovered() {
   const auto row = co_await blocking<RecoveredRow>([](DriveParts& parts) { return parts.index->recovered(); });
   if (row) parts_.stats.recovered_from = row->from;
@@ -257,7 +257,7 @@ Task<> Opening::recover(SegmentId id) {
     row.state = SegmentState::free;  // Prepared, but not used.
     co_return Unit{};
   }
-  // What was found may still be in the drive's cache only.
+  // The scanned records may be only in the drive's cache.
   CO_TRY(co_await file->sync());
   const std::uint64_t tail_bytes = scanned.tail_bytes;
   CO_TRY(co_await index_recovered(*taken, std::move(scanned)));
@@ -271,7 +271,7 @@ Task<> Opening::index_recovered(SegmentIdentity segment, ScannedSegment scanned)
   };
   CO_TRY_LET(IndexedRecords indexed, co_await blocking(std::move(work)));
   parts_.stats.records_recovered += indexed.added;
-  // Those of this segment were verified by the scan.
+  // The scan has already verified this segment's records.
   std::erase_if(indexed.copies, [&](const Copies& two) { return two.taken.segment == segment.segment; });
   co_return co_await take_sound_copies(shared_, std::move(indexed.copies));
 }

@@ -63,7 +63,7 @@ Task<> LocalDrive::rewrite() {
       if (!damage) break;  // Fenced or stopping: not this segment's fault.
       continue;
     }
-    // Every record was looked at: what the count still says is of records appended twice.
+    // Every record was visited. Any remaining count comes from records that were appended twice.
     segment.row.live_bytes = 0;
     segment.row.live_records = 0;
     segment.died = std::chrono::steady_clock::now();
@@ -106,7 +106,7 @@ Task<> LocalDrive::empty_segment(SegmentId id) {
     if (moves.size() >= kMovesMax) CO_TRY(co_await finish_moves(std::exchange(moves, {})));
     co_await pace.spent(2 * bytes);
   }
-  // What was moved before a failure counts, too: its places must be settled.
+  // Finish the records moved before a failure too: their reserved space must be resolved.
   CO_TRY(co_await finish_moves(std::move(moves)));
   co_return outcome ? complete : outcome;
 }
@@ -156,7 +156,7 @@ Task<> LocalDrive::finish_moves(std::vector<Move> moves) {
   CO_TRY(co_await flush_now());
   auto taken = co_await take_index_turn();
   if (!taken) {
-    // Where they were they still are. Nobody asks for the copies.
+    // The originals remain valid, and the copies will never be read.
     const std::lock_guard lock(mutex_);
     for (const Move& move : moves) move.segment->settled(move.ticket);
     co_return std::move(taken).error();
@@ -165,10 +165,10 @@ Task<> LocalDrive::finish_moves(std::vector<Move> moves) {
   std::vector<bool> current(moves.size());
   Result<> looked_up;
   for (std::size_t i = 0; i < moves.size(); ++i) {
-    // Removed or appended anew while it was moved? Nobody else changes the index during our turn.
+    // Check whether the record was removed or replaced during the move. The index cannot change during this turn.
     const auto found = co_await find(moves[i].key);
     current[i] = found && found->same_place(moves[i].from);
-    // Not known: the index may still point to the old place, so the segment must not count as emptied.
+    // After a failed lookup the index may still point to the old location, so the segment must not count as empty.
     if (!found && found.code() != Errc::not_found) looked_up = found.error();
   }
   IndexBatch batch;

@@ -1,4 +1,4 @@
-// LocalDrive: reads everything it holds and says what is damaged.
+// LocalDrive's scrub: reads all records and reports damage.
 
 #include <algorithm>
 #include <boost/asio/as_tuple.hpp>
@@ -20,9 +20,9 @@ constexpr std::uint64_t kScrubStepBytes = 1ULL << 20;
 constexpr std::uint64_t kScrubBytesPerSecondMax = 32ULL << 20;
 /// Read again at most, after a process was killed.
 constexpr std::uint64_t kScrubUnsavedBytesMax = 256ULL << 20;
-/// What is due may come sooner when the drive fills.
+/// The next record may become due sooner as the drive fills.
 constexpr std::chrono::hours kScrubLookAgain{1};
-/// Until a record is read again whose damage nobody could see to: a node that starts or stops.
+/// The delay before rereading a record whose damage report was not accepted, as during a node's start or stop.
 constexpr std::chrono::seconds kScrubUntakenWait{1};
 
 UnixMs now_unix_ms() { return system_clock_source().now_unix_ms(); }

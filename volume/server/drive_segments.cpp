@@ -29,7 +29,7 @@ Task<> LocalDrive::prepare(Lane& lane) {
       lane.refusal.reset();
     } else {
       lane.refusal = taken.error();
-      // Rewriting that found no room must not have rewriting begun anew.
+      // A rewrite that found no space must not trigger another rewrite.
       if (&lane == &clients_) wake_janitor();
     }
     room_.notify_all();
@@ -134,7 +134,7 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::write_segment_header(SegmentId id
   // The header may be ahead of the index: it was prepared and never used.
   SegmentIdentity identity = segment_identity(identity_, id);
   auto old = co_await read_segment_header(file, identity);
-  // What can't be read may be a sector that was being written when the power went: writing it heals it.
+  // An unreadable sector may have been torn by a power loss. Writing it repairs it.
   if (!old && old.code() != Errc::not_found && old.code() != Errc::io_error) co_return std::move(old).error();
   {
     const std::lock_guard lock(mutex_);
@@ -149,7 +149,7 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::write_segment_header(SegmentId id
   CO_TRY(co_await file->write(0, header.view()));
   // Synced before the first record: a scan believes no record whose incarnation the header does not name.
   CO_TRY(co_await file->sync());
-  // In the index for good before the first record, too: a start after a crash does not look at free segments.
+  // The index row must also be durable before the first record: crash recovery does not scan free segments.
   {
     CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());
     IndexBatch batch;
@@ -221,7 +221,7 @@ Task<> LocalDrive::seal_closing() {
     written = written_;
   }
   if (full.empty()) co_return Unit{};
-  // Nobody may be waiting for their last records: an upload given up.
+  // Their last records may be unflushed, if an upload was abandoned.
   CO_TRY(co_await flush_to(written));
   Result<> outcome;
   for (auto& segment : full) {
@@ -303,7 +303,7 @@ std::vector<SegmentId> LocalDrive::due_for_recycling(std::chrono::steady_clock::
   return due;
 }
 
-/// The index must have forgotten the old records for good before new ones take their place.
+/// The old records must be durably removed from the index before new ones overwrite them.
 Task<> LocalDrive::forget_records(std::vector<SegmentId> dead) {
   {
     CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());

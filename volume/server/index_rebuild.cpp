@@ -9,8 +9,8 @@
 namespace firn::volume {
 namespace {
 
-/// Of one drive. A bad sector costs the records of one segment, which repair makes anew; a drive of which no more than
-/// the index can be read must not be taken for empty.
+/// Per drive. A bad sector loses one segment's records, which repair rebuilds. But a drive on which only the index is
+/// readable must not be mistaken for an empty one.
 constexpr std::size_t kUnreadableHeadersMax = 3;
 /// Rows written together; the segment's own row comes with the last of them.
 constexpr std::size_t kBatchRecords = 4096;
@@ -135,7 +135,7 @@ Task<> take_sound_copies(std::shared_ptr<DriveParts> parts, std::vector<Copies> 
 Task<> reopen_segment(DriveParts& parts, SegmentIdentity identity, std::shared_ptr<DiskFile> file,
                       std::uint64_t tail_bytes) {
   CO_TRY_LET(const std::uint64_t allocated_bytes, co_await probe_segment(*file, identity.segment_bytes));
-  // It may have been sealed and the index not know it. That summary would hide what is appended from here on.
+  // The segment may be sealed without the index knowing. Its summary would hide later appends.
   const std::uint64_t footer_offset = identity.segment_bytes - kPageBytes;
   Buffer footer(kPageBytes);
   const auto read = co_await file->read(footer_offset, footer.span());
@@ -220,7 +220,7 @@ Task<> IndexRebuild::add(SegmentIdentity segment) {
   } else if (summary.code() == Errc::unsupported_version) {
     co_return std::move(summary).error();
   } else {
-    // No summary: it was being filled. Nobody knows what of it was synced, so payloads are verified as well.
+    // No summary: the segment was being filled. It is unknown how much was synced, so verify the payloads too.
     CO_TRY_LET(scanned, co_await scan_segment(file, segment, kFirstRecordOffset, ScanDepth::blocks));
     CO_TRY(co_await file->sync());
   }
@@ -238,8 +238,8 @@ Task<> IndexRebuild::add(SegmentIdentity segment) {
   CO_TRY_LET(IndexedRecords indexed, co_await call_with(shared_, std::move(work)));
   records_ += indexed.added;
   if (!sealed) co_return co_await reopen_segment(parts_, segment, std::move(file), tail_bytes);
-  // A summary's records were not verified. Of all that were ever moved, only those are read that may have been repaired
-  // since: the other copy's segment took appends after this one was begun.
+  // Records from a summary are unverified. Read only the duplicates that may have been repaired since: those whose
+  // other copy is in a segment that got appends after this one was created.
   std::erase_if(indexed.copies,
                 [&](const Copies& two) { return appended_unix_ms_[two.other.segment] < segment.created_unix_ms; });
   co_return co_await take_sound_copies(shared_, std::move(indexed.copies));

@@ -67,7 +67,7 @@ bool LocalDrive::may_recover() const {
   return fence_reason_ && (fence_reason_->code == Errc::request_timeout || fence_reason_->code == Errc::corrupt);
 }
 
-/// What was given up has the lock until the drive answers.
+/// Abandoned calls hold the lock until the drive responds.
 bool LocalDrive::may_be_reopened() const { return may_recover() && lock_.use_count() == 1; }
 
 void LocalDrive::fence(Error reason) {
@@ -77,7 +77,7 @@ void LocalDrive::fence(Error reason) {
 
 void LocalDrive::fence_locked(const Error& reason) {
   if (fence_reason_) {
-    // Whoever noticed first may not have known why.
+    // The first report may not have had the real cause.
     if (fence_reason_->code == Errc::drive_out && reason.code == Errc::request_timeout) fence_reason_ = reason;
     return;
   }
@@ -126,7 +126,7 @@ Task<> LocalDrive::stop() {
     lock.reset();
     return {};
   };
-  // One that failed may hang, and others wait for the end. Its lock stays until it answers.
+  // A failed drive may hang, and must not delay the stop. It stays locked until it responds.
   const Result<> closed = co_await calls_->run(std::move(close), fenced() ? kFailedClosePatience : kDrivePatience);
   co_return closed ? outcome : closed;
 }
@@ -163,7 +163,7 @@ void LocalDrive::operation_ended() {
 
 void LocalDrive::run_in_background(Task<> (LocalDrive::*work)()) {
   boost::asio::post(home_, [self = shared_from_this(), work] {
-    // Closed: the drive stops, and whoever waits for the work is told so.
+    // A closed gate means that the drive is stopping, which also notifies any waiters.
     if (!self->gate_.enter()) return;
     boost::asio::co_spawn(self->home_, background(self, Gate::Pass(self->gate_), work), boost::asio::detached);
   });

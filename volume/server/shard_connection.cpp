@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::chrono::seconds kHandshakeTimeout{5};
 constexpr std::chrono::milliseconds kAliveInterval{500};
-/// A peer that takes none of what it asked for holds memory that others wait for.
+/// A peer that does not read its responses holds memory that others need.
 constexpr std::chrono::seconds kWriteTimeout{30};
 
 }  // namespace
@@ -117,7 +117,7 @@ asio::awaitable<void> ShardConnection::serve() {
   if (received.code() == Errc::corrupt) {
     log::warn("disconnecting node {}: {}", peer_node_, received.error().detail);
   }
-  // Nobody is left to hear the answers, unless this side wanted the end.
+  // Unless this side is closing gracefully, the peer can no longer receive responses.
   if (!finishing_) channel_->cut();
   while (under_way_ > 0) co_await request_ended_.wait();
   ended_ = true;
@@ -130,7 +130,7 @@ asio::awaitable<void> ShardConnection::serve() {
 Task<> ShardConnection::receive() {
   while (!finishing_) {
     CO_TRY_LET(const wire::Frame frame, co_await reader_.next());
-    // A peer that does not take its answers may ask for no more. Drives never keep a connection from being read.
+    // Backpressure on a peer that does not read its responses. Busy drives never pause a connection.
     while (answering_ > 0 && shared_->answer_bytes.load() > shared_->answer_bytes_max) {
       co_await request_ended_.wait();
     }

@@ -1,4 +1,4 @@
-// ShardConnection: what peers ask.
+// ShardConnection's request handlers.
 
 #include <algorithm>
 #include <boost/asio/co_spawn.hpp>
@@ -37,8 +37,8 @@ struct PeersDrives {
   }
 };
 
-// What drives are asked. Each request counts at its drive until its coroutine is gone: before it is answered, so that a
-// peer that is slow to take answers keeps no drive from others.
+// The drive operations. A request counts against its drive until its coroutine ends. That precedes the response, so a
+// peer that reads slowly does not block the drive for others.
 
 Task<> append(PeersDrives drives, FrameKind kind, wire::AppendRequest asked, Buffer record) {
   CO_TRY_LET(const auto drive, drives.use(asked.target, record.size()));
@@ -113,7 +113,7 @@ Task<> ShardConnection::take_append(const wire::Frame& frame) {
   const std::size_t bytes = reader_.payload_left();
   if (!asked || bytes < kPageBytes || bytes % kPageBytes != 0) co_return broken();
   Buffer record(bytes);
-  // Under way from its first byte on: the sender is told that this node is there, and found out if it is gone itself.
+  // In flight from its first byte: the sender gets keep-alives, and its own failure is detected.
   ++under_way_;
   const Result<> received = co_await reader_.read(record.span());
   --under_way_;
@@ -123,7 +123,7 @@ Task<> ShardConnection::take_append(const wire::Frame& frame) {
   co_return Unit{};
 }
 
-/// What has no payload.
+/// Handles requests without a payload.
 Result<> ShardConnection::take_plain(const wire::Frame& frame) {
   if (reader_.payload_left() > 0) return broken();
   const Self self = shared_from_this();

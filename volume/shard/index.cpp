@@ -86,7 +86,7 @@ constexpr std::uint64_t kFirstLevelBytes = 16U << 20;
 constexpr std::uint64_t kTableBytes = 16U << 20;
 /// Each flush leaves a table, most of them tiny. So many are merged at once,
 constexpr int kFlushesPerMerge = 8;
-/// and so many more may wait for a long merge below them before writes are slowed down, and stopped.
+/// How many tables may pile up behind a long compaction before writes slow down, and before they stop.
 constexpr int kFlushesSlow = 40;
 constexpr int kFlushesMax = 64;
 constexpr std::size_t kMergeReadBytes = 1U << 20;
@@ -192,8 +192,8 @@ rocksdb::Options make_options(const Index::Options& options) {
   made.max_background_jobs = 2;
   // A crash must look the same as a stop: only flush() makes rows durable.
   made.avoid_flush_during_shutdown = true;
-  // After a flush that found no space RocksDB takes no writes, looks for space every five seconds, and goes on by
-  // itself. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/rocksdb.md.
+  // After a flush runs out of space, RocksDB rejects writes, checks for space every five seconds, and resumes
+  // automatically. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/rocksdb.md.
   if (options.listener) made.listeners.push_back(options.listener);
   // Nothing of ours runs when nothing is asked.
   made.stats_dump_period_sec = 0;

@@ -31,7 +31,7 @@ class Window {
       filled_ = 0;
       auto outcome = co_await file_->read(offset, {buffer_.data(), wanted});
       if (outcome.code() == Errc::io_error && wanted > length) {
-        // What can't be read may lie further on: from here up to there, no more is read than is asked for.
+        // The unreadable sector may be further on. Disable read-ahead for the rest of this range.
         careful_until_ = offset + wanted;
         wanted = length;
         outcome = co_await file_->read(offset, {buffer_.data(), wanted});

@@ -55,7 +55,7 @@ void SegmentTable::keep_file(SegmentId id, std::shared_ptr<DiskFile> file, std::
   at(id).file = std::move(file);
   used(id);
   if (open_.size() <= most) return;
-  at(open_.begin()->second).file.reset();  // Whoever reads from it holds it.
+  at(open_.begin()->second).file.reset();  // Active readers keep their own reference.
   open_.erase(open_.begin());
 }
 

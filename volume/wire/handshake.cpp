@@ -73,7 +73,7 @@ Proof prove(Side side, std::string_view key, const HelloBody& hello, const Chall
   std::string said(side == Side::client ? "firn shard client\0"sv : "firn shard server\0"sv);
   said += text_of(hello);
   said += text_of(challenge);
-  // Nobody in between can bring two newer nodes to version 1: the bodies say what each of them speaks.
+  // A man in the middle cannot downgrade two newer nodes to version 1: the bodies state each side's versions.
   if (challenge.version >= kBoundVersion) said += text_of(binding);
   const std::string digest = hmac_sha256(key, said);
   Proof proof;

@@ -15,7 +15,7 @@ namespace {
 namespace asio = boost::asio;
 using boost::system::error_code;
 
-/// Offers the kernel all that is left: by itself Asio hands it 64 KiB at a time, sixteen calls for a record.
+/// Passes all remaining bytes to the kernel. Asio's default of 64 KiB would take sixteen calls per record.
 std::size_t all_that_is_left(const error_code& failure, std::size_t /*sent*/) {
   return failure ? 0 : std::numeric_limits<std::size_t>::max();
 }
@@ -68,8 +68,8 @@ void tune(Channel::Socket& socket) {
   error_code ignored;
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  // Ends what nobody else does: a connection that is not used, to a machine that is gone. It counts the time in which a
-  // peer that is well does not read, too, so it is longer than answers are waited for, and than they may be left lying.
+  // Closes an idle connection to a dead host, which nothing else detects. The timer also runs while a healthy peer is
+  // not reading, so it exceeds both the response timeout and the write timeout.
   constexpr unsigned kUnacknowledgedMs = 40'000;
   (void)::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &kUnacknowledgedMs,
                      sizeof kUnacknowledgedMs);

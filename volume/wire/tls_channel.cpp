@@ -85,7 +85,7 @@ class FollowedFiles final : public TlsFiles {
   std::unique_ptr<Channel> channel(Channel::Socket socket, Role role) override {
     const std::lock_guard lock(mutex_);
     reloader_.poll(std::chrono::steady_clock::now());
-    // What OpenSSL makes of a context shares in its ownership: a later one does not end older channels.
+    // An SSL object holds a reference to its context, so a new context does not affect existing channels.
     return std::make_unique<TlsChannel>(std::move(socket), *context_, role);
   }
 

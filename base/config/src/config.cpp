@@ -36,7 +36,7 @@ constexpr std::uint64_t kReclaimGraceMax = 86'400;
 constexpr std::uint64_t kRateMin = 1 << 20;
 /// Ten years: what is rotten for longer is not found in time anyway.
 constexpr std::uint64_t kScrubPeriodMax = 315'360'000;
-/// A year: whoever wants to say so long means never.
+/// One year. Anything longer would mean never.
 constexpr std::uint64_t kRebuildAfterMax = 31'536'000;
 /// A stripe of the largest shape must fit, or no upload could ever begin.
 constexpr std::uint64_t kWriteMemoryMin = 32ULL << 20;

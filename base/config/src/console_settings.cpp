@@ -30,7 +30,7 @@ std::optional<Console> parse_address(const std::string& text) {
   return console;
 }
 
-/// The console's own first segments could not be told from such a path, if a proxy has removed it.
+/// A base path must not resemble the console's own first segments, or it is ambiguous whether a proxy stripped it.
 bool is_base_path(const std::string& path) {
   const auto is_plain = [](unsigned char c) {
     return std::isalnum(c) != 0 || std::string_view("/._~-").find(static_cast<char>(c)) != std::string::npos;

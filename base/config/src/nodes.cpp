@@ -203,7 +203,7 @@ Result<> take_ports(const Values& values, Config::Cluster& cluster) {
   return {};
 }
 
-/// HTTPS towards clients means TLS between nodes: what they say to each other is what clients said.
+/// HTTPS for clients implies TLS between nodes, because peer traffic carries client data.
 Result<> take_peer_tls(const Values& values, Config& config) {
   PeerTls tls{.certificate_path = text_of(values, Key::peer_tls_cert),
               .key_path = text_of(values, Key::peer_tls_key),
@@ -253,8 +253,8 @@ Result<> take_membership(const Values& values, Config::Cluster& cluster) {
 
 bool wildcard(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
 
-/// The only node for which `fits`; 0 for none, an error for several. Where that can't be said of some, as of retired
-/// ones whose names lead nowhere any more, one that fits is enough.
+/// The only node for which `fits` is true: 0 for none, an error for several. One match suffices even if `fits` fails
+/// for other nodes, such as retired ones whose names no longer resolve.
 template <class Fits>
 Result<std::uint32_t> only(const Config::Cluster& cluster, Fits fits) {
   std::uint32_t own = 0;

@@ -17,7 +17,7 @@ const minio::Feature* find_variable(std::string_view name) {
   return name.starts_with(kPrefix) ? minio::find_feature(minio::Place::variable, name.substr(kPrefix.size())) : nullptr;
 }
 
-/// Empty if the variable requests none. One that is served is unread only if its name is misspelt.
+/// Empty if the variable requests no protection. A supported variable is unread only if its name is misspelt.
 std::string_view requested_protection(std::string_view name, std::string_view value) {
   const bool is_default = parse_boolean(value) == (name == "MINIO_API_ROOT_ACCESS");
   const minio::Feature* const row = find_variable(name);
@@ -40,7 +40,7 @@ bool is_service_link(std::string_view name, std::string_view value) {
 }
 
 bool is_unknown_to_firn(std::string_view name, std::string_view value) {
-  // The endpoint is what `firn` asks; the others Kubernetes sets for a service called firn.
+  // `firn` reads the endpoint and FIRN_REMOTE_*. Kubernetes sets the others for a service called firn.
   if (!name.starts_with("FIRN_") || name == "FIRN_ENDPOINT" || name.starts_with("FIRN_REMOTE_") ||
       name == "FIRN_PORT" || name.starts_with("FIRN_PORT_") || name.starts_with("FIRN_SERVICE_") ||
       is_service_link(name, value)) {

@@ -100,7 +100,7 @@ Task<> Workspace::check_outside(Store& store, const Location& location) {
   co_return Unit{};
 }
 
-// Addresses cannot tell: a load balancer or a proxy may lead back to this cluster.
+// Comparing addresses is not enough: a load balancer or a proxy may route back to this cluster.
 Task<> Workspace::check_outside_buckets(Store& store, const Location& location) {
   const auto bucket = co_await node_.metadata.find_bucket(location.bucket);
   if (bucket.code() == Errc::no_such_bucket) co_return Unit{};

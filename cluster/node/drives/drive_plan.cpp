@@ -82,8 +82,7 @@ Result<> check_identities(const std::vector<FoundDirectory>& found, const FoundD
   return {};
 }
 
-/// The index that a directory without a drive stands for: its place in the list if nobody holds that, else any that is
-/// free.
+/// The index for an unformatted directory: its position in the list if that index is free, or else any free one.
 DriveIndex free_index(std::map<DriveIndex, const FoundDirectory*>& by_index, std::size_t place, std::uint16_t drives) {
   const DriveIndex own{static_cast<std::uint16_t>(place)};
   if (own.value < drives && !by_index.contains(own)) return own;

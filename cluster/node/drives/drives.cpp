@@ -72,7 +72,7 @@ boost::asio::awaitable<std::vector<FoundDirectory>> look_at_drives(Runtime& runt
   std::vector<FoundDirectory> found;
   for (std::size_t i = 0; i < paths.size(); ++i) {
     FoundDirectory directory{.path = paths[i]};
-    // One that does not answer would not answer this either, and this thread would wait for it.
+    // A drive that timed out would block this thread too.
     const bool answers = inspections[i].code() != Errc::request_timeout;
     directory.has_metadata = answers && holds_metadata(paths[i]);
     if (directory.has_metadata) directory.metadata = metadata_kind(paths[i]);

@@ -65,7 +65,7 @@ boost::asio::awaitable<void> watch_missing_drives(const NodeServices& node, Driv
                                                   std::vector<DriveIndex> assigned) {
   if (!assigned.empty()) co_await open_assigned(node, changes, assigned);
   auto pause = kPause;
-  std::map<DriveIndex, std::chrono::steady_clock::time_point> reopened_at;  // Of drives that were fenced.
+  std::map<DriveIndex, std::chrono::steady_clock::time_point> reopened_at;  // For fenced drives.
   for (auto waited = pause * 0; !node.state.closing(); waited += kTick) {
     co_await async_sleep(kTick);
     if (waited < pause || changes.busy()) continue;

@@ -12,7 +12,7 @@
 namespace firn::server {
 namespace {
 
-/// Whether enough shards are elsewhere than on these drives. One that moves may be on either of two.
+/// Whether enough shards remain without these drives. A moving shard may be on either of two drives.
 bool is_readable(const volume::StripeSet& set, erasure::ShardMask missing, const std::set<DriveIndex>& without) {
   for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
     const auto from = set.moves_from(shard);
@@ -38,7 +38,7 @@ Task<bool> has_extent(std::function<Task<Extents>(ExtentId, std::size_t)> page,
   co_return false;
 }
 
-/// What is on the drive can still be read: one record is asked for.
+/// Whether the drive is still readable. Probes one record.
 boost::asio::awaitable<bool> gives_back(std::shared_ptr<volume::DriveService> drive) {
   if (!drive) co_return false;
   const auto first = co_await drive->list({}, 1);

@@ -19,7 +19,7 @@ namespace {
 /// Includes a name lookup, a TLS handshake and a change of the cluster map.
 constexpr std::chrono::seconds kNumberRequestTimeout{3};
 constexpr std::chrono::seconds kNumberRetryPause{1};
-/// A drained node that reaches nobody starts as a member after so many rounds. The others may need its vote.
+/// An isolated drained node starts as a member after this many rounds. The others may need its vote.
 constexpr int kDrainedRoundsMax = 10;
 
 struct Round {

@@ -32,7 +32,7 @@ Result<> check_nodes(erasure::Shape shape, std::size_t nodes) {
                  " nodes would not tolerate a node failure: add more nodes");
 }
 
-/// Everything is there: what is missing now could come back as what it was.
+/// Requires all drives: a missing one could return later with its standalone metadata.
 Result<DrivePlan> plan_machine(const std::vector<FoundDirectory>& found, const config::Config& config) {
   auto plan = plan_drives(found, config.erasure);
   if (!plan) return plan;

@@ -24,7 +24,7 @@ fs::path meta_of(const fs::path& drive) { return drive / "meta"; }
 fs::path prepared_of(const fs::path& drive) { return Changeover::folder(drive) / "meta"; }
 fs::path single_of(const fs::path& drive) { return Changeover::folder(drive) / "single"; }
 fs::path ready_of(const fs::path& drive) { return Changeover::folder(drive) / "ready"; }
-/// What `single` is called before it is removed: a start that is cut short leaves no half of a way back.
+/// `single` is renamed to this before removal, so that an interrupted start leaves no partial rollback copy.
 fs::path ended_of(const fs::path& drive) { return Changeover::folder(drive) / "ended"; }
 
 }  // namespace

@@ -22,7 +22,7 @@ boost::asio::awaitable<Result<metadata::Node::Options>> look(Runtime& runtime, v
                                                              const std::vector<std::filesystem::path>& drives) {
   auto found = co_await look_at_drives(runtime, disk, drives);
   std::erase_if(found, was_added);
-  // As the node itself opens its metadata.
+  // The same options with which the node opens its metadata.
   metadata::Node::Options options{.drive_count = static_cast<std::uint16_t>(found.size()),
                                   .losses = node_losses(found.size())};
   for (const auto& directory : found) {
@@ -39,7 +39,7 @@ boost::asio::awaitable<Result<metadata::Node::Options>> look(Runtime& runtime, v
 Result<metadata::Node::ForcedMembership> force_membership(const std::vector<std::filesystem::path>& drives,
                                                           bool force) {
   Runtime runtime(1);
-  Changeover changeover(drives);  // Nobody is to start in between.
+  Changeover changeover(drives);  // Its lock keeps a server from starting meanwhile.
   if (auto locked = changeover.lock(); !locked) return refusal("firnd is running on these drives: stop it first");
   if (auto whole = RestoreMark(drives).refuse(); !whole) return std::move(whole).error();
   const auto disk = volume::make_disk(runtime, {.backend = volume::IoBackend::threads});

@@ -61,7 +61,7 @@ Result<DrivePlan> plan_restore(const std::vector<FoundDirectory>& found, const m
   return plan;
 }
 
-/// What the directories say themselves, or else what was said of them.
+/// The node that owns the formatted directories, or else `said`, the operator's choice.
 Result<NodeId> find_node(const std::vector<FoundDirectory>& found, const metadata::MapRecord& map, NodeId said) {
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
@@ -124,7 +124,7 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
                                   RestoredNode said) {
   const auto map = read_map(backup);
   if (!map) return map.error();
-  Changeover changeover(drives);  // Nobody is to start in between.
+  Changeover changeover(drives);  // Its lock keeps a server from starting meanwhile.
   if (auto locked = changeover.lock(); !locked) return refusal("firnd is running on these drives: stop it first");
   const RestoreMark mark(drives);
   Runtime runtime(1);

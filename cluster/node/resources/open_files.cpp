@@ -13,15 +13,15 @@ namespace {
 
 /// Rings, timers and queues of the threads, logs, listening sockets, and files that are open for a moment.
 constexpr std::uint64_t kProcessFiles = 256;
-/// Of each metadata group: the tables that its store keeps open.
+/// Per metadata group: the tables that its store keeps open.
 constexpr std::uint64_t kMetadataGroup = 512;
-/// Of each metadata group of a cluster, on each drive with its log: 12 GiB in files of 32 MiB, which are all open while
-/// the log is kept for a node that lacks it.
+/// Per metadata group and log drive in a cluster: 12 GiB in 32 MiB files, which are all open while the log is retained
+/// for a lagging node.
 constexpr std::uint64_t kMetadataLog = 400;
 constexpr std::uint64_t kMetadataLogs = 2;
-/// Of each drive: 64 tables of its index, segments being written, and the metadata's log and state.
+/// Per drive: 64 index tables, segments being written, and the metadata log and state.
 constexpr std::uint64_t kDrive = 128;
-/// At the metadata port: strangers, and peers that come again before their last connection is missed.
+/// For the metadata port: unauthenticated peers, and peers that reconnect before their old connection times out.
 constexpr std::uint64_t kMetadataPort = 512;
 /// To each other node: one for metadata, and one for shards from each thread. At least this many are set aside.
 constexpr std::uint64_t kNodeMin = 32;
@@ -31,7 +31,7 @@ constexpr std::uint64_t kIoThreadsIncluded = 16;
 /// Other nodes may have more io threads than this one. Where descriptors are plentiful, allow for this many on each.
 constexpr std::size_t kPeerThreadsAllowedFor = 256;
 
-/// What must be left at least: fewer would be opened and closed all the time.
+/// Lower limits. With fewer descriptors, files would be opened and closed constantly.
 constexpr std::uint64_t kSegmentsMin = 16;
 constexpr std::uint64_t kPeersMin = 256;
 constexpr std::uint64_t kConnectionsMin = 64;
@@ -60,7 +60,7 @@ Result<OpenFiles> share_open_files(std::uint64_t limit, const config::Config& co
     reserve += kMetadataGroup;
   }
   const std::uint64_t needed = reserve + drives * kSegmentsMin + kConnectionsMin;
-  // What is set aside is seldom all in use: with half of it a few clients are served, if not safely.
+  // The budget is rarely used in full. Half of it serves a few clients, though without a guarantee.
   if (limit < needed / 2) {
     return client_error(Errc::invalid_argument,
                         fmt::format("this process may have {} files open, and needs {} with {} drives: raise the limit "

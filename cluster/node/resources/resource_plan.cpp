@@ -29,7 +29,7 @@ constexpr std::uint64_t kMemoryPerConnection = 256ULL << 10;
 /// io_uring starts a kernel thread for each request that blocks, and one hung drive can hold 128 of them.
 constexpr std::uint64_t kTasksForIoUringMin = 128;
 
-/// From so many io threads on, sharing memory among them costs more time than it saves space.
+/// With this many io threads, sharing memory among them costs more time than it saves space.
 constexpr std::uint64_t kManyThreads = 4;
 
 std::uint64_t groups_of(const Config& config) { return config.cluster ? config.cluster->metadata_groups : 1; }

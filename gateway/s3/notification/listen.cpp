@@ -98,7 +98,7 @@ class EventStream final : public OpenEndedBody {
            (access.check_policies("s3:PutBucketNotification", bucket) || !access.check_policies("s3:List", bucket));
   }
 
-  /// An external authoriser is not asked for each event, so with one nobody gets the metadata.
+  /// An external authoriser is not consulted per event, so with one the metadata is always omitted.
   bool may_read(std::string_view key, const metadata::Object& object) const {
     const Resource resource{.bucket = request_.bucket, .name = key, .object = &object};
     return request_.access->security().external == nullptr &&

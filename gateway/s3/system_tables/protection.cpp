@@ -54,7 +54,7 @@ std::optional<SystemUse> use_of_key(const Need& need) {
   const std::size_t second = first == std::string_view::npos ? first : table.find('/', first + 1);
   table = second == std::string_view::npos ? std::string_view() : table.substr(0, second);
   if (need.action.starts_with("s3:Get") || need.action == "s3:RestoreObject") return SystemUse{kReadSystemTable, table};
-  // Whoever may drop the table may delete its files. The guard keeps those that a snapshot needs.
+  // A caller that may drop the table may delete its files. The guard protects files that a snapshot needs.
   const bool deletes = need.action == "s3:DeleteObject" || need.action == "s3:DeleteObjectVersion";
   return SystemUse{deletes ? kDropSystemTable : std::string_view(), table};
 }

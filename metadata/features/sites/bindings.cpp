@@ -42,7 +42,7 @@ Result<> set_access(Context& context, BucketId id, BucketAccess access) {
 }
 
 /// A restored site may have written in its current term before, and other sites may have those changes. The new term
-/// tells the two histories apart.
+/// distinguishes the two histories.
 Result<> resume_writing(Context& context, Binding& binding) {
   TRY(discard_shadow(context, binding));
   binding.problem = {};

@@ -11,9 +11,9 @@ use crate::driver::Input;
 use crate::host::{Committed, Host};
 use crate::store::Store;
 
-/// What one job holds at most, or a single entry.
+/// The size limit of one job. A single entry may exceed it.
 pub const COMMITTED_BYTES_AT_ONCE: u64 = 4 << 20;
-/// With the bytes of each this bounds what waits for the state in memory: 64 MiB.
+/// With the job size, this limits the memory of entries awaiting apply to 64 MiB.
 const JOBS_AHEAD_MAX: usize = 16;
 
 pub enum Job {
@@ -22,12 +22,13 @@ pub enum Job {
     Install(u64, SyncSender<bool>),
 }
 
-/// Gives the applier its jobs. What is too much for now stays in the log alone, however far behind the state is.
+/// Queues jobs for the applier. Entries beyond the limit stay only in the log, however far the
+/// state lags.
 pub struct Feeder {
     jobs: Sender<Job>,
     /// Jobs of entries that were given and are not done.
     ahead: usize,
-    /// The last entry that was given, and the last that is to be. Those between are read from the log.
+    /// The last queued entry and the last committed one. Entries in between are read from the log.
     pub given: u64,
     committed: u64,
     ended: Arc<AtomicBool>,
@@ -83,7 +84,7 @@ impl Feeder {
         let _ = self.jobs.send(Job::Entries(entries));
     }
 
-    /// Returns when the state is that of the snapshot, which has all that was left out. False when it can't be.
+    /// Blocks until the snapshot, which covers all skipped entries, is installed. False on failure.
     pub fn install(&mut self, index: u64) -> bool {
         self.given = index;
         self.committed = index;
@@ -93,8 +94,8 @@ impl Feeder {
     }
 }
 
-/// Until the feeder has `ended`. What it had given by then is left to the next start: of a state that is far behind it
-/// may take minutes.
+/// Runs until the feeder sets `ended`. Queued jobs are left to the next start, since a lagging
+/// state could take minutes to apply them.
 pub fn run(host: Arc<dyn Host>, jobs: Receiver<Job>, raft: Sender<Input>, ended: Arc<AtomicBool>) {
     while let Ok(job) = jobs.recv() {
         if ended.load(Ordering::Relaxed) {

@@ -1,4 +1,4 @@
-//! What is written to the log at once.
+//! One atomic write to the log.
 
 use protobuf::Message;
 use raft::eraftpb::Entry;
@@ -24,7 +24,7 @@ pub mod key {
     pub const ALL_BUT_WRITES: [&[u8]; 5] = [HARD, MEMBERS, BASE, PENDING, MEMBER];
 }
 
-/// Tells raft-engine what an entry is.
+/// Defines the entry type for raft-engine.
 #[derive(Clone)]
 pub struct EntryKind;
 

@@ -1,4 +1,4 @@
-//! The log on all its drives: what is written goes to each, what is read comes from the first that can.
+//! The log, mirrored across drives. Writes go to all copies, and reads use the first that works.
 
 use std::collections::VecDeque;
 use std::fs;
@@ -12,7 +12,7 @@ use raft::eraftpb::Entry;
 use crate::change::Change;
 use crate::copy::{Copy, Failure, Write, LOOKS_MAX, LOOK_PERIOD};
 
-/// What the log tells of its drives. Called by whoever writes, before the write returns.
+/// Drive events of the log. Called on the writing thread, before the write returns.
 pub trait DriveEvents: Send + Sync {
     /// The drive's copy can't be relied on. False when it can't be recorded that it left: then nothing may be answered.
     fn lost(&self, drive: u16, why: &str) -> bool;
@@ -67,7 +67,7 @@ fn renewed(found: Found, newest: &Copy, file_bytes: u64) -> Result<Arc<Copy>, St
 }
 
 impl Copies {
-    /// Recovers the log from its drives. Those that fail are left out. An error when none is left.
+    /// Recovers the log from its drives, skipping failed ones. Fails if none is left.
     pub fn open(drives: &[(u16, PathBuf)], file_bytes: u64, events: Arc<dyn DriveEvents>) -> Result<Copies, String> {
         let mut found = Vec::new();
         let mut failures = String::new();
@@ -80,7 +80,8 @@ impl Copies {
                 Err(why) => failures += &format!("drive {}: {why}; ", drive + 1),
             }
         }
-        // One that is behind has lost its end, or never had the last write: only the newest is sure to have everything.
+        // A lagging copy lost its tail or missed the last write. Only the newest is sure to be
+        // complete.
         found.sort_by_key(|it| std::cmp::Reverse((it.copy.writes(), it.whole)));
         let mut found = found.into_iter();
         let Some(Found {
@@ -90,7 +91,7 @@ impl Copies {
             return Err(format!("no copy of the log can be read: {failures}"));
         };
         if !whole {
-            // Whoever tries again must find the same: a copy that is still open would be left out.
+            // A retry must see the same copies, and would skip any that is still open.
             found.for_each(|it| it.copy.close());
             newest.close();
             return Err("the newest copies of the log are damaged".to_string());
@@ -184,16 +185,16 @@ impl Copies {
         Ok(())
     }
 
-    /// What came of the write, or nothing yet: a drive that is full is waited for, and one that does not answer until it
-    /// counts as failed. That it does only where another has answered: the last copy is never given up.
+    /// Polls a write, and returns None while it is pending. Waits for a full drive. A hung drive
+    /// times out only if another has responded, so the last copy is never abandoned.
     fn look(&self, write: &Arc<Write>, writing: &mut Writing) -> Option<Result<(), Failure>> {
         let copy = &writing.copy;
         match writing.answer.recv_timeout(LOOK_PERIOD) {
             Ok(Err(Failure::Full(_))) if self.events.full(copy.drive) => {}
-            // It has left meanwhile: the others have what is written.
+            // The copy was removed meanwhile. The others have the write.
             Ok(Err(Failure::Full(_))) | Err(RecvTimeoutError::Timeout) if !self.has(copy) => return Some(Ok(())),
             Ok(Err(Failure::Full(why))) if self.events.stopping() => return Some(Err(Failure::Full(why))),
-            // What others have acknowledged is safe; this node's part waits for space.
+            // Entries that other nodes acknowledged are safe. This node waits for space.
             Ok(Err(Failure::Full(_))) => thread::sleep(LOOK_PERIOD),
             Ok(result) => return Some(result),
             Err(RecvTimeoutError::Disconnected) => return Some(Err(Failure::Broken("its writer died".to_string()))),

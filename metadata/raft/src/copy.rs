@@ -20,9 +20,9 @@ use crate::worker::Worker;
 const FILL_BYTES: usize = 4 << 20;
 /// How often a drive that does not answer, or is full, is looked at again.
 pub const LOOK_PERIOD: Duration = Duration::from_millis(200);
-/// After so many looks, which take 20 s, a drive does not answer any more, and its copy has failed. Longer than a drive
-/// that works takes for anything, and no longer than this node can do without its state. Looks are counted, and not the
-/// time: a process that stood still has not waited for its drives.
+/// A copy fails if its drive does not respond within this many polls (20 s). That is longer than
+/// any call on a healthy drive, and no longer than the node can stall. Polls are counted instead of
+/// time, so that a suspended process does not blame its drives.
 pub const LOOKS_MAX: u32 = 100;
 
 /// Nothing where the drive does not answer.
@@ -60,7 +60,7 @@ impl From<Error> for Failure {
     }
 }
 
-/// What a caught panic said.
+/// The message of a caught panic.
 pub fn panic_text(payload: Box<dyn std::any::Any + Send>) -> String {
     payload
         .downcast_ref::<String>()
@@ -82,7 +82,7 @@ fn is_no_space(error: &Error) -> bool {
     }
 }
 
-/// What is written to all copies.
+/// A write to all copies.
 pub struct Write {
     pub change: Change,
     /// How many changes there are with this one.
@@ -90,7 +90,7 @@ pub struct Write {
     pub sync: bool,
 }
 
-/// One that goes without being closed has been given up: its files are closed as they are.
+/// A copy dropped without `close` counts as abandoned: its files are closed unchanged.
 ///
 /// Threads: any. It has two of its own, which are left behind where the drive never answers.
 pub struct Copy {
@@ -106,7 +106,7 @@ pub struct Copy {
 }
 
 impl Copy {
-    /// Recovers what lies in the directory, which is made where it is absent.
+    /// Recovers the log in `directory`, creating the directory if needed.
     pub fn open(drive: u16, directory: &Path, file_bytes: u64) -> Result<Arc<Copy>, String> {
         let config = Config {
             dir: directory.to_string_lossy().into_owned(),
@@ -131,7 +131,7 @@ impl Copy {
             purger,
             broken: OnceLock::new(),
         };
-        // What is read may never have been synced, and is believed from now on.
+        // The recovered data may never have been synced, and is trusted from now on.
         copy.sync_files().map_err(|e| e.to_string())?;
         Ok(Arc::new(copy))
     }
@@ -161,7 +161,7 @@ impl Copy {
         self.ending.give_up();
     }
 
-    /// What comes of it may never be known: the drive may not answer.
+    /// The result may never arrive if the drive hangs.
     fn begin<T: Send + 'static>(self: &Arc<Copy>, work: impl FnOnce(&Copy) -> T + Send + 'static) -> Receiver<T> {
         let copy = self.clone();
         self.thread.give(move || work(&copy))
@@ -202,7 +202,7 @@ impl Copy {
         Ok(entries)
     }
 
-    /// Whether every entry can be read. Recovery itself looks no further than where they lie.
+    /// Whether every entry is readable. Recovery itself reads only their locations.
     pub fn is_whole(&self) -> bool {
         let Some(mut next) = self.engine.first_index(LOG) else {
             return true;
@@ -240,7 +240,7 @@ impl Copy {
         });
     }
 
-    /// The first entry that `from` has and this copy lacks, when all this one has lies in `from` too.
+    /// The first entry of `from` that this copy is missing, if all its entries are also in `from`.
     fn first_lacking(&self, from: &Copy) -> Option<u64> {
         let first = from.engine.first_index(LOG)?.max(self.engine.first_index(LOG)?);
         let last = self.last_index().min(from.last_index());
@@ -267,8 +267,8 @@ impl Copy {
         }
     }
 
-    /// Fills an empty copy with what does not change any more, while `from` is written to. `catch_up` is to follow, and
-    /// brings what could not be read. An error where this copy's drive fails.
+    /// Fills an empty copy with the committed entries while `from` is still written to. `catch_up`
+    /// must follow, and copies anything that could not be read. Fails if this copy's drive fails.
     pub fn take_committed(self: &Arc<Copy>, from: &Copy) -> Result<(), String> {
         let hard = HardState::parse_from_bytes(&from.get(key::HARD).unwrap_or_default()).map_err(|e| e.to_string())?;
         if let Some(first) = from.engine.first_index(LOG) {
@@ -306,7 +306,7 @@ impl Copy {
         self.take(change, from.writes(), true)
     }
 
-    /// With `sync` all that was taken before is on the drive as well.
+    /// With `sync`, all earlier changes become durable too.
     fn take(self: &Arc<Copy>, change: Change, number: u64, sync: bool) -> Result<(), String> {
         let write = Write { change, number, sync };
         let taken = self.begin(move |copy| {

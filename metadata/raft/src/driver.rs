@@ -41,7 +41,7 @@ pub enum Input {
     Stop,
 }
 
-/// What one append carries at most: Raft's own limit on its messages is the same.
+/// The size limit of one append, equal to Raft's message limit.
 pub const MESSAGE_BYTES_MAX: usize = 1 << 20;
 /// Inputs taken between two rounds, so that a flood does not hold back the messages they lead to.
 const INPUTS_PER_ROUND: usize = 4096;
@@ -58,7 +58,7 @@ pub struct Driver {
     pub applier: applier::Feeder,
     pub status: Arc<Mutex<Status>>,
     pub tick: Duration,
-    /// Tells the reads of this process from those of an earlier one.
+    /// Distinguishes this process's reads from those of an earlier start.
     pub start: u64,
     pub rounds: Rounds,
     /// When leadership was last offered to another, because the drives here are behind.
@@ -73,7 +73,7 @@ pub struct Driver {
     pub snapshot_asked: bool,
     /// Proposed together, so that they travel together.
     pub proposals: Vec<Bytes>,
-    /// Of the leader.
+    /// Used only on the leader.
     pub waiting: Waiting,
     /// The commit index that is on drives, and whether a tick has passed since it was written.
     pub commit_written: u64,
@@ -154,7 +154,8 @@ impl Driver {
                 let mut change = ConfChange::default();
                 change.set_change_type(kind);
                 change.node_id = member;
-                // Refused while another is under way: whoever wants it looks at the members, and asks again.
+                // Rejected while another change is pending. The caller checks the members and
+                // retries.
                 let _ = self.node.propose_conf_change(Vec::new(), change);
             }
             Input::Transfer(to) => self.node.transfer_leader(to),
@@ -188,7 +189,7 @@ impl Driver {
             Input::Applied => self.applier.done(self.node.store())?,
             Input::Written(number, last_index) => {
                 self.rounds.written(number);
-                // What an older round wrote at these places may have been replaced since.
+                // The entries that an older round wrote may have been overwritten since.
                 if number >= self.rounds.replacing {
                     self.node.mut_store().written(last_index);
                 }
@@ -246,10 +247,11 @@ impl Driver {
                 self.fetch(message);
                 return Ok(());
             }
-            // As if it were lost. Each heartbeat that is answered has the leader send more than what waits for an answer.
+            // Drop it as if lost. Each heartbeat response lets the leader send beyond its in-flight
+            // limit.
             MessageType::MsgAppend if !message.entries.is_empty() && self.has_too_much_to_write() => return Ok(()),
-            // Whoever proposed it proposes it again when it hears of the new leader. If it has ended since, others may have
-            // been told of what is newer; so they may where it has come back as another member.
+            // The proposer retries when it learns of the new leader. If it has stopped since, or
+            // rejoined as another member, newer writes may already have been acknowledged.
             MessageType::MsgPropose
                 if self.node.raft.state != StateRole::Leader || self.node.raft.prs().get(message.from).is_none() =>
             {
@@ -257,7 +259,8 @@ impl Driver {
             }
             // Has this member stand for election at once, even before the first round of a start: see `round`.
             MessageType::MsgTimeoutNow => self.rounds()?,
-            // A leader names no more than what this member has told it that it has. Raft would panic.
+            // A leader's commit index never exceeds what this member acknowledged. Raft would
+            // panic.
             MessageType::MsgHeartbeat
                 if message.term >= self.node.raft.term && message.commit > self.node.raft.raft_log.last_index() =>
             {
@@ -272,8 +275,9 @@ impl Driver {
         Ok(())
     }
 
-    /// Members of different histories don't talk: one would have the other replace what it has acknowledged. A log that
-    /// holds nothing yet may turn to a later history. What is handed on to a leader has no term.
+    /// Members of different recovery generations ignore each other, or one would overwrite the
+    /// other's acknowledged entries. An empty log may adopt a later generation. Messages forwarded
+    /// to a leader have no term.
     fn is_of_history(&self, term: u64) -> bool {
         let (theirs, own) = (history_of(term), history_of(self.node.raft.term));
         term == 0 || theirs == own || (theirs > own && self.node.store().last() == 0)
@@ -369,8 +373,8 @@ impl Driver {
         Ok(())
     }
 
-    /// What a leader sends does not wait for its drives. Its term must not be used twice, though, and who votes alone has
-    /// asked nobody for a vote, which would have waited for them.
+    /// A leader sends messages without waiting for its drives, but must never reuse a term. A sole
+    /// voter sends no vote request, which would have persisted the term first.
     fn write_own_term(&mut self, hard: Option<&HardState>) -> Result<(), String> {
         let known = self.node.store().hard.term;
         let Some(hard) = hard.filter(|hard| hard.term != known && self.node.raft.state == StateRole::Leader) else {
@@ -447,7 +451,7 @@ impl Driver {
             return Ok(());
         }
         let change = ConfChange::parse_from_bytes(&entry.data).map_err(|e| e.to_string())?;
-        // One that Raft refuses is refused by all members alike.
+        // If Raft rejects the change, it does so on all members.
         if let Ok(members) = self.node.apply_conf_change(&change) {
             let mut change = self.node.mut_store().set_members(entry.index, members)?;
             self.keep_number(&mut change);
@@ -465,8 +469,8 @@ impl Driver {
         }
     }
 
-    /// 0: none that was heard of lately. Who has no vote never stands for election, and Raft has it go by the last
-    /// leader for ever.
+    /// 0 if no leader was seen recently. A learner never starts an election, so Raft would keep
+    /// reporting its last leader forever.
     fn leader(&self) -> u64 {
         let raft = &self.node.raft;
         let leads = raft.state == StateRole::Leader;

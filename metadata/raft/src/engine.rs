@@ -30,18 +30,18 @@ pub struct Times {
     pub election_ticks: usize,
 }
 
-/// What lay on the drives.
+/// The state found on the drives.
 #[derive(Default)]
 pub struct Recovered {
     /// 0: nothing.
     pub member: u64,
     pub first: u64,
     pub last: u64,
-    /// Of a snapshot that has to be put in place before the start; 0: none.
+    /// The index of a snapshot to install before the start. 0: none.
     pub pending: u64,
 }
 
-/// What a log knows of its cluster.
+/// The Raft state recorded in the log.
 pub struct Standpoint {
     pub voters: Vec<u64>,
     pub term: u64,
@@ -117,8 +117,9 @@ impl Engine {
         self.copies.write(change, true)
     }
 
-    /// Another member from this start on. What the old one has promised is not its own, so it may have forgotten it. It
-    /// is recorded when the cluster counts it: until then a later start may still prove to be the old one.
+    /// Uses a new member id from this start on, which is not bound by the old member's possibly
+    /// lost votes and acknowledgements. The id is persisted once the cluster admits it. Until then,
+    /// a later start may still resume as the old member.
     pub fn renumber(&self, member: u64) {
         self.renumbered.store(member, Ordering::Relaxed);
     }
@@ -133,10 +134,10 @@ impl Engine {
         })
     }
 
-    /// The cluster is this member alone from here on. All that its log holds stands: what was acknowledged anywhere, as
-    /// far as it came here, and what was not. Changes of members among it are passed over, being older than this one.
-    /// `data` follows it in the same write, so that no start can miss it. It begins a history, later than that of the
-    /// others, who may be there again; `seconds` is the time.
+    /// Makes this member the only one, and commits its entire log, acknowledged or not. Membership
+    /// changes in the log are skipped, being older than this one. `data` is appended in the same
+    /// write, so that no start can miss it. Begins a recovery generation later than that of the
+    /// other members, which may return. `seconds` is the current time.
     pub fn stand_alone(&self, seconds: u64, data: Bytes) -> Result<(), String> {
         let found = self.recovered()?;
         if found.member == 0 || found.last == 0 {

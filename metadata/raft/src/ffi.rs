@@ -1,4 +1,4 @@
-//! The C ABI. What each function does is said in include/firn_raft.h; the two change together.
+//! The C ABI, documented in include/firn_raft.h. The two files change together.
 
 use std::ffi::{c_char, c_void, CStr, CString};
 use std::path::PathBuf;

@@ -54,13 +54,13 @@ fn is_begun(file: &Path) -> Result<bool> {
 pub struct Ending(Arc<AtomicU8>);
 
 impl Ending {
-    /// From now on syncs may fail: whoever opens the files next syncs what it reads.
+    /// From now on syncs may fail. The next open syncs the files again.
     pub fn close(&self) {
         self.0.store(CLOSED, Ordering::Release);
     }
 
-    /// Unless it is closed. All that would change the files is left out from now on, and succeeds: it would fail, or
-    /// change what is no longer the copy's.
+    /// Has no effect after `close`. Later changes to the files are skipped and report success: they
+    /// would fail, or modify files that the copy no longer owns.
     pub fn give_up(&self) {
         let _ = self
             .0
@@ -166,7 +166,7 @@ pub struct CopyWriter {
 
 impl Write for CopyWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
-        // As when a write that was under way comes back from a drive that hung.
+        // For example, a write that resumes after its drive hung.
         if self.ending.is(GIVEN_UP) {
             return Ok(bytes.len());
         }

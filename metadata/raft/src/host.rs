@@ -1,4 +1,4 @@
-//! What the log tells the process it lives in: its callbacks, as a trait.
+//! The log's callbacks into the host process, as a trait.
 
 use crate::copies::DriveEvents;
 
@@ -16,13 +16,13 @@ pub struct Committed<'a> {
     pub data: &'a [u8],
 }
 
-/// Threads: as each says. Calls must return at once where nothing else is said.
+/// Threads: see each method. Calls must not block unless noted.
 pub trait Host: DriveEvents {
     /// In order, each once. On a thread of its own; may wait.
     fn committed(&self, entries: &[Committed]);
     /// Replace the state by the snapshot that was fetched last. Like `committed`. Whether that was done.
     fn install(&self, index: u64) -> bool;
-    /// Everything answered before the request was made lies up to `index`.
+    /// All writes acknowledged before the request are at or below `index`.
     fn read_ready(&self, request: u64, index: u64);
     /// A message for the member. From any thread.
     fn send(&self, to: u64, message: Vec<u8>);

@@ -1,6 +1,6 @@
 //! The metadata log of a cluster: raft-rs decides, raft-engine keeps, and the process around it sends and applies.
 //!
-//! The C ABI is in `ffi.rs`, its header in include/firn_raft.h. Nothing here knows what an entry says.
+//! The C ABI is in `ffi.rs`, its header in include/firn_raft.h. Entries are opaque to this crate.
 
 mod applier;
 mod change;

@@ -1,4 +1,4 @@
-//! What the drives of this member are behind by, and what a leader does about it.
+//! Tracks the write backlog of this member's drives, and handles a leader that lags.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -9,14 +9,14 @@ use raft::StateRole;
 use crate::driver::Driver;
 use crate::store::UNWRITTEN_BYTES_MAX;
 
-/// How far behind the drives of a leader may be. It takes proposals until too much waits for them, and whoever proposes
-/// gives up after ten seconds.
+/// How far a leader's drives may lag. It accepts proposals until the backlog is too large, and
+/// proposers time out after ten seconds.
 const LEADER_LAG_MAX: Duration = Duration::from_secs(3);
 
-/// As many rounds may wait for the drives before heartbeats are no longer answered.
+/// With more rounds waiting for the drives, heartbeat responses are dropped.
 const UNDER_WAY_MAX: usize = 1_000;
 
-/// Those given to the writer.
+/// The rounds submitted to the writer.
 #[derive(Default)]
 pub struct Rounds {
     pub given: u64,
@@ -56,8 +56,8 @@ impl Driver {
         taken + self.node.store().unwritten_bytes() > UNWRITTEN_BYTES_MAX
     }
 
-    /// Answers to heartbeats wait for the drives like all that a follower says, and more come all the time. Raft takes
-    /// those that are dropped for lost.
+    /// Like all follower messages, heartbeat responses wait for the drives, so they accumulate.
+    /// Raft treats dropped ones as lost.
     pub fn drop_late_answers(&mut self) {
         if self.rounds.under_way.len() > UNDER_WAY_MAX {
             let messages = &mut self.node.raft.msgs;
@@ -65,7 +65,7 @@ impl Driver {
         }
     }
 
-    /// A leader whose drives don't keep up, or don't answer, has a voter lead that has more on its own.
+    /// A leader with slow or hung drives transfers leadership to a voter that has persisted more.
     pub fn look_at_drives(&mut self) {
         let raft = &self.node.raft;
         let offered = self.offered_to_lead.is_some_and(|at| at.elapsed() < LEADER_LAG_MAX);

@@ -1,4 +1,4 @@
-//! Snapshots on their way: those that this member is offered, and those that it has offered as the leader.
+//! Snapshot transfers: those offered to this member, and those it offers as leader.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use raft::SnapshotStatus;
 
 use crate::driver::Driver;
 
-/// A follower that was offered a snapshot is offered another when nothing was heard of it for so long.
+/// A follower is offered another snapshot if it has not responded to the last for this long.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(120);
 
 impl Driver {
-    /// The files come first; Raft hears of the snapshot when they are here.
+    /// Fetches the files first. Raft sees the snapshot message once they have arrived.
     pub fn fetch(&mut self, message: Message) {
         let metadata = message.get_snapshot().get_metadata();
         if self.fetching.is_some() {
@@ -19,7 +19,7 @@ impl Driver {
             return;
         }
         if metadata.index <= self.node.raft.raft_log.committed {
-            // What is known to be committed needs no snapshot: Raft says so to the leader.
+            // Committed entries need no snapshot. Raft reports that to the leader.
             let _ = self.node.step(message);
             return;
         }

@@ -1,4 +1,4 @@
-//! Where the log stands, for those who look from outside.
+//! The log's status, published for other threads.
 
 use raft::{ProgressState, RawNode, StateRole};
 
@@ -10,7 +10,7 @@ use crate::store::Store;
 pub struct Member {
     pub id: u64,
     pub voter: bool,
-    /// By the leader alone: the last entry it is known to have, and whether it was heard of lately.
+    /// Leader only: the member's match index, and whether it was recently active.
     pub matched: u64,
     pub active: bool,
     pub needs_snapshot: bool,

@@ -13,8 +13,9 @@ use crate::copies::Copies;
 
 /// Entries kept in memory for followers, beside those that are not written yet.
 const CACHE_BYTES_MAX: usize = 16 << 20;
-/// Of entries that are taken and not written. The others commit without this node's drives, which may be slower: beyond
-/// it a leader takes no proposals, and a follower no entries. Two seconds of the most that comes in small bodies.
+/// The limit on entries accepted but not yet written. Other nodes can commit without this node's
+/// slower drives. Beyond the limit, a leader rejects proposals and a follower drops entries. It
+/// equals two seconds of peak small-object traffic.
 pub const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 
 pub struct Store {
@@ -25,7 +26,7 @@ pub struct Store {
     /// The members now.
     pub members: ConfState,
     pub members_index: u64,
-    /// What the members were from which entry on, as far back as a snapshot may ask.
+    /// The membership by first entry index, as far back as a snapshot may need.
     history: VecDeque<(u64, ConfState)>,
     last: u64,
     cache: VecDeque<Entry>,
@@ -172,7 +173,8 @@ impl Store {
             ..Default::default()
         };
         change.put(key::BASE, &self.base)?;
-        // raft-engine keeps a file, and copies what lies in those after it, for as long as it has the last of anything.
+        // While a file has the latest value of any key, raft-engine keeps it and rewrites later
+        // files.
         change.put(key::MEMBERS, &self.members_row())?;
         change
             .puts
@@ -180,7 +182,7 @@ impl Store {
         Ok(Some(change))
     }
 
-    /// The log is what comes after a snapshot.
+    /// Resets the log to start after a snapshot.
     pub fn begin_after(&mut self, snapshot: &SnapshotMetadata) -> Result<Change, String> {
         self.base = snapshot.clone();
         self.members = snapshot.get_conf_state().clone();
@@ -239,7 +241,7 @@ impl Storage for Store {
         let max = max_size.into().map_or(usize::MAX, |bytes| bytes as usize);
         let cached = self.cache.front().map_or(u64::MAX, |front| front.index);
         if low < cached {
-            // No further than the memory's first: what lies in memory may not be on drives yet. Raft asks for the rest.
+            // Stop at the first cached entry, which may not be on disk yet. Raft requests the rest.
             return self.copies.entries(low, high.min(cached), Some(max)).map_err(failure);
         }
         let mut bytes = 0;
@@ -286,7 +288,7 @@ impl Storage for Store {
         if let Some(snapshot) = &*self.snapshot.borrow() {
             let index = snapshot.get_metadata().index;
             let members = snapshot.get_metadata().get_conf_state();
-            // One from before it was let in is refused by who gets it.
+            // The receiver rejects a snapshot that predates its admission.
             let knows_it = members.voters.contains(&to) || members.learners.contains(&to);
             if knows_it && index >= self.base.index && index >= request_index {
                 return Ok(snapshot.clone());

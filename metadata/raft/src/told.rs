@@ -1,5 +1,5 @@
-//! Who has to hear at once of what is committed: those who proposed it, and those who read. All others hear of it with
-//! the next append or heartbeat, which spares two messages for each of them and each commit.
+//! Notifies proposers and readers of a commit immediately. Other members learn of it with the next
+//! append or heartbeat, which saves two messages per member and commit.
 
 use std::collections::HashMap;
 
@@ -23,7 +23,7 @@ impl Waiting {
         self.0.clear();
     }
 
-    /// Those for whom something is among what is committed. They wait on for what is not.
+    /// The members that await an entry that is now committed. They keep waiting for later entries.
     pub fn take_due(&mut self, committed: u64) -> Vec<u64> {
         let mut due = Vec::new();
         self.0.retain(|member, (first, last)| {

@@ -6,7 +6,7 @@ use std::thread;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Ends by itself after what it was given before. Nobody waits for that: a job may never return.
+/// The thread exits after its queued jobs. It is never joined, because a job may hang.
 #[derive(Clone)]
 pub struct Worker(Sender<Job>);
 
@@ -15,7 +15,7 @@ impl Worker {
         let (jobs, given) = channel::<Job>();
         let run = move || {
             for job in given {
-                // Whoever waits for one that died sees that no answer can come.
+                // After a panic, the waiter sees a disconnected channel.
                 let _ = catch_unwind(AssertUnwindSafe(job));
             }
         };
@@ -23,7 +23,7 @@ impl Worker {
         Ok(Worker(jobs))
     }
 
-    /// What the job returns comes when the job holds nothing any more.
+    /// The result is sent after the job has dropped its captures.
     pub fn give<T: Send + 'static>(&self, job: impl FnOnce() -> T + Send + 'static) -> Receiver<T> {
         let (answer, answered) = sync_channel(1);
         let _ = self.0.send(Box::new(move || {

@@ -11,7 +11,7 @@ use crate::copies::Copies;
 use crate::driver::Input;
 use crate::host::Host;
 
-/// What one round of Raft wants written.
+/// The writes of one Raft round.
 pub struct Round {
     pub number: u64,
     pub last_index: u64,
@@ -73,7 +73,8 @@ impl Writer {
         }
     }
 
-    /// Writes the round and those that wait behind it. `next` is what could not go with them.
+    /// Writes the round together with the rounds queued behind it. `next` receives the first job
+    /// that did not fit.
     fn write(&self, mut round: Round, next: &mut Option<Job>) -> Result<(), String> {
         let bytes = |round: &Round| round.change.entries.iter().map(|entry| entry.data.len()).sum::<usize>();
         let mut total = bytes(&round);

@@ -13,7 +13,7 @@
 namespace firn::cli {
 namespace {
 
-/// What the four commands differ in.
+/// The differences between the four commands.
 struct Target {
   std::string_view argument;
   std::string_view resource;  ///< In the request path.

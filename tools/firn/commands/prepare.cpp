@@ -124,7 +124,7 @@ class Preparation {
     const auto verdict = ask("GET", fmt::format("nodes/{}/may-stop", node), {{"adds-nodes", adds_nodes ? "1" : "0"}});
     if (verdict) return text_at(*verdict, "why");
     if (verdict.code() != Errc::invalid_request) return verdict.error();
-    // Release 0.3.0 lacks that route, so all other nodes must be whole.
+    // Release 0.3.0 does not have that route, so all other nodes must be healthy.
     TRY_LET(const auto status, ask("GET", "status"));
     const auto own = find_row(status, "nodes", "node", node);
     if (text_at(own, "state") == "lost") return std::string();

@@ -127,7 +127,7 @@ std::size_t drives_in(const boost::json::array& drives) {
       std::ranges::count_if(drives, [](const auto& drive) { return text_at(drive.as_object(), "state") == "in"; }));
 }
 
-/// Nothing is lost or away now, as far as anybody knows.
+/// Whether all drives are in and all objects are known to be fully redundant.
 bool is_whole(const boost::json::object& status) {
   const auto drives = array_at(status, "drives");
   return drives_in(drives) == drives.size() && text_at(status, "why_unknown").empty() &&
@@ -177,7 +177,7 @@ std::string metadata_line(const boost::json::object& metadata) {
   return line;
 }
 
-/// What each group says, where there are several.
+/// One status line per group, for clusters with several.
 std::string groups_lines(const boost::json::array& groups) {
   std::string text;
   for (const auto& each : groups) {

@@ -17,7 +17,7 @@ struct Shape {
   friend bool operator==(const Shape&, const Shape&) = default;
 };
 
-/// Bounds of what we place: more shards than this buys nothing and breaks the record's one-byte shard number early.
+/// Limits of the coding. More shards bring no benefit, and a record's shard number has only one byte.
 inline constexpr std::uint8_t kDataShardsMax = 16;
 inline constexpr std::uint8_t kParityShardsMax = 4;
 

@@ -55,7 +55,7 @@ struct DrivePlan {
   bool first_start = false;
   /// The drives hold records of objects and no metadata: to start anew would give the extents' names out once more.
   bool metadata_is_lost = false;
-  Uuid cluster;  ///< Not set at the first start.
+  Uuid cluster;  ///< At the first start, `format_drives` sets it.
   erasure::Shape shape;
   std::uint16_t drives = 0;   ///< The cluster's drive count.
   std::vector<Place> places;  ///< One for each drive of the cluster, in index order.
