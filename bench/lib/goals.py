@@ -11,11 +11,11 @@ OURS, EARLIER = "firn", "firn-other"
 PEERS = ("minio", "seaweedfs", "garage")
 # The rows of --peers. The cheapest peer should take at least this many times Firn's CPU time. Cold rows have no goal.
 CPU_LEAD: dict[str, float | None] = {
-    "put-4k": 8, "put-64k": 4, "put-1m": 6.5, "put-64m-by-2": 2, "multipart-64m": 2,
+    "put-4k": 8, "put-64k": 5, "put-1m": 6.5, "put-64m-by-2": 2, "multipart-64m": 2.5,
     "multipart-5m-parts-crc": None, "multipart-64m-parts-crc": None,
-    "get-4k": 10, "head-4k": 4, "get-64k": 7, "get-1m": 5, "get-64m": 3, "range-64k": 10, "range-1m": 7,
+    "get-4k": 10, "head-4k": 4, "get-64k": 9, "get-1m": 5, "get-64m": 3, "range-64k": 10, "range-1m": 7,
     "get-64m-x3": 2, "range-64k-x3": 5, "range-1m-x3": 3,
-    "list-flat": 7, "list-delimiter": 8, "copy-64m": 15, "delete-batch": 15,
+    "list-flat": 14, "list-delimiter": 8, "copy-64m": 15, "delete-batch": 15,
 }
 # The rows of --no-compat, and the share of MinIO's CPU time that Firn may take when neither computes MD5.
 NO_MD5_TARGETS = {"put-64m-by-2": 0.5, "multipart-64m": 0.5}
