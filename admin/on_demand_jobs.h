@@ -38,11 +38,11 @@ class OnDemandJobs {
   /// {"state": "never" | "running" | "done" | "failed", "run": …, "progress": …, "result": …, "error": …} of that run,
   /// else of the last. "never" when there is none, or it is too long ago.
   boost::json::object state(const std::string& name, std::optional<std::uint64_t> run) const;
-  /// Waits for all. Their work must have been told to end.
+  /// Waits for all jobs, which must have been cancelled.
   boost::asio::awaitable<void> close() { return gate_.close(); }
 
  private:
-  /// Others may be started before whoever started one has asked for its result.
+  /// More jobs may start before a job's caller fetches its result.
   static constexpr std::size_t kKept = 8;
   struct Job {
     std::uint64_t run = 0;

@@ -27,7 +27,7 @@ std::optional<PathValues> match_path(std::string_view pattern, std::string_view 
 struct RouteRequest {
   gateway::AdminRequest http;
   PathValues path;
-  std::string_view action = {};  ///< That of its route.
+  std::string_view action = {};  ///< The route's action.
 };
 
 /// Errc::invalid_argument unless `text` is a decimal number. The message calls it `name`.

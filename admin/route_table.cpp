@@ -116,7 +116,7 @@ Task<> raise_level(metadata::Node&, Cluster*);
 
 namespace {
 
-/// Passes each parameter the part of its type. Those of the cluster are null on a standalone server.
+/// Passes each parameter the part of its type. The cluster's parts are null on a standalone server.
 template <class Returned, class... Parameters>
 Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
   Node& node = context.node;

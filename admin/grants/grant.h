@@ -20,7 +20,7 @@ struct GrantTarget {
   std::string bucket;
   std::vector<std::string> levels = {};
   std::string table = {};
-  std::optional<std::string> prefix = {};  ///< Of plain objects. Empty, or with a final slash.
+  std::optional<std::string> prefix = {};  ///< For plain objects. Empty, or with a final slash.
 
   iceberg::QualifiedName tables() const { return {bucket, {levels, table}}; }
 };

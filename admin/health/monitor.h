@@ -48,7 +48,7 @@ class Monitor {
     const Check* check = nullptr;
     std::vector<Problem> problems = {};
     std::optional<Clock::time_point> running_since = {}, finished = {};
-    std::string failure = {};  ///< Of the last run.
+    std::string failure = {};  ///< The error of the last run.
     Clock::duration duration = {};
   };
 

@@ -37,7 +37,7 @@ struct GrantChange {
   bool is_by_team = false;  ///< The caller's right covers the target, but not the server.
   bool is_bucket_missing = false;
   std::optional<metadata::Bucket> bucket = {};
-  std::vector<metadata::Table> tables = {};  ///< Those in the target, or with a location in its prefix.
+  std::vector<metadata::Table> tables = {};  ///< The tables in the target, or with a location in its prefix.
 };
 
 Result<GrantTarget> grant_target(const IdentityRequest& request) {

@@ -16,7 +16,7 @@ struct LabelledUsage {
   metadata::BucketUsage used;
   gateway::BucketLabels labels;
 };
-/// By name. Of all buckets, if `bucket` is empty.
+/// Sorted by name. Covers all buckets if `bucket` is empty.
 Task<std::vector<LabelledUsage>> read_labelled_usage(objects::Store& store, std::string bucket);
 
 /// By the value of the tag, or by account if `tag` is empty. Buckets without the tag have the empty value.

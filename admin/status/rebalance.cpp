@@ -16,7 +16,7 @@
 namespace firn::server {
 namespace {
 
-/// What the shards that have yet to go from it take, if all that it has take the same.
+/// Estimates the bytes still to move, assuming that all slots of a drive are equally large.
 std::uint64_t bytes_to_go(const metadata::MapRecord& map, const GrowthProgress& progress,
                           const boost::json::array& drives) {
   std::uint64_t bytes = 0;
@@ -41,7 +41,7 @@ std::map<DriveIndex, std::uint64_t> live_bytes_of(const boost::json::array& driv
   return bytes;
 }
 
-/// What drives that stay can hold now; `usable_bytes` in proportion to their sizes as the map has them.
+/// The current capacity of the drives that are not draining. `usable_bytes` is scaled from their sizes in the map.
 Room room_now(const metadata::MapRecord& map, const boost::json::array& drives) {
   const Room known = room_of(map);
   if (known.capacity_bytes == 0) return known;

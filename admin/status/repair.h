@@ -20,9 +20,9 @@ struct NodeServices;
 struct Owed {
   std::uint64_t extents = 0;
   std::uint64_t bytes = 0;
-  std::uint64_t waiting = 0;  ///< Of these: a shard belongs on a drive that is out.
-  bool more = false;          ///< There are others, not counted.
-  std::uint64_t lost = 0;     ///< Of `extents`, and not in `waiting`: more shards are missing than parity can rebuild.
+  std::uint64_t waiting = 0;           ///< Extents with a shard that belongs on a drive that is out.
+  bool more = false;                   ///< There are others, not counted.
+  std::uint64_t lost = 0;              ///< Extents not in `waiting` that miss more shards than parity can rebuild.
   std::uint64_t repairable_bytes = 0;  ///< Size of the extents that are neither waiting nor lost.
   std::map<DriveIndex, std::uint64_t> missing_shards = {};
 

@@ -1,4 +1,4 @@
-// What the byte-bound parts of base and erasure cost on this machine: one line per operation and size.
+// Measures the per-byte operations of base and erasure on this machine: one line per operation and size.
 //   checksum_bench            prints "name, bytes per call, ns per call, GB/s"
 #include <chrono>
 #include <cstdio>

@@ -1,7 +1,7 @@
-// What agreement costs: three nodes of the metadata tier in one process, set up as firnd sets them up, with their logs
-// and states in files in memory. The tests' network carries the messages, so that no sockets are measured.
-//   consensus_bench [COMMITS]    100,000 unless told otherwise
-// prints one line a figure; the nodes' own log is on the standard error.
+// Measures consensus: three metadata nodes in one process, configured as in firnd, with logs and states in
+// memory-backed files. Messages use the test network, so no sockets are measured.
+//   consensus_bench [COMMITS]    100,000 by default
+// prints one line per figure. The nodes log to standard error.
 #include <algorithm>
 #include <functional>
 #include <string>
@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint32_t kNodes = 3;
 constexpr int kElections = 9;
 constexpr std::size_t kBodyBytes = 4 << 10;
-/// Of bodies that a node misses: few enough entries to get them from the log, and so many that it gets a snapshot.
+/// The body data that a node misses: little enough to catch up from the log, and enough to need a snapshot.
 constexpr std::uint64_t kMissedMib = 32, kMissedLongMib = 128;
 
 void print(const std::string& figure, double value, const char* unit) {

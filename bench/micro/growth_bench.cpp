@@ -1,7 +1,7 @@
-// What metadata costs as a bucket grows, and where much was removed from it: CPU time per operation at the seam of the
-// metadata tier, without HTTP.
-//   growth_bench DIRECTORY 1e4 1e5 …    so many objects, one step after another; then a quarter of them are removed
-// prints one JSON object a step. DIRECTORY must not exist; it is left for who wants to look.
+// Measures metadata as a bucket grows, and after many deletions: CPU time per operation at the metadata tier's
+// interface, without HTTP.
+//   growth_bench DIRECTORY 1e4 1e5 …    grows to each object count in turn, then deletes a quarter
+// prints one JSON object per step. DIRECTORY must not exist, and is kept for inspection.
 #include <ctime>
 #include <functional>
 #include <random>
@@ -22,7 +22,7 @@ constexpr std::uint64_t kDeletedAtOnce = 1'000;
 /// Whether `key_of` gives it one of these months.
 bool is_removed(std::uint64_t number) { return number % 12 + 1 >= 10; }
 
-/// Of all threads but RocksDB's own: what reads take while it compacts.
+/// The CPU time of all threads except RocksDB's, to measure reads during compaction.
 double foreground_cpu_seconds() {
   double seconds = 0;
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
@@ -38,7 +38,7 @@ double foreground_cpu_seconds() {
   return seconds;
 }
 
-/// Background work is over: compaction is measured with what caused it, not with what comes next.
+/// Waits for background work to end, so that compaction is charged to the step that caused it.
 void rest() {
   constexpr std::chrono::milliseconds kLook{500};
   for (double before = -1, now = cpu_seconds(); now - before > 0.005; now = cpu_seconds()) {
@@ -114,7 +114,7 @@ class Growth {
     });
   }
 
-  /// As engines ask whether a directory is there.
+  /// Tests for a directory the way engines do.
   void probe(const char* name) {
     measure(name, {.rounds = kReads / 10}, [this] {
       const auto page =

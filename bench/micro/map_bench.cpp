@@ -1,6 +1,6 @@
-// The cluster map of many drives: how large it is, and what a change of it takes at the node that leads.
-//   map_bench DRIVES…    a cluster of so many drives, 12 to a node
-// prints one JSON object for each. docs/scale.md says what follows from it.
+// Measures the size of a large cluster map, and the cost of a change on the leader.
+//   map_bench DRIVES…    clusters of these sizes, with 12 drives per node
+// prints one JSON object for each. docs/scale.md has the conclusions.
 #include <algorithm>
 #include <string>
 #include <vector>

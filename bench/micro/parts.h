@@ -1,7 +1,6 @@
 #pragma once
 
-// What the benches of single parts share: running a task and giving up on its failure, CPU time, and objects as a
-// table's writer makes them.
+// Helpers for the microbenchmarks: running a task or exiting on failure, CPU time, and objects like a table writer's.
 #include <sys/resource.h>
 #include <unistd.h>
 

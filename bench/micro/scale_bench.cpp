@@ -1,7 +1,7 @@
-// What one object and one shard record cost where there are many of them: docs/scale.md.
+// Measures the cost of one object and one shard record at scale: docs/scale.md.
 //   scale_bench metadata OBJECTS DIRECTORY    objects of one extent each, through the metadata tier of one node
 //   scale_bench drive RECORDS DIRECTORY       records of one block each, on one drive
-// prints one JSON object. DIRECTORY must not exist; it is left for who wants to look.
+// prints one JSON object. DIRECTORY must not exist, and is kept for inspection.
 #include <charconv>
 #include <cstring>
 #include <string_view>

@@ -1,5 +1,5 @@
-// What a PUT costs at least: bytes taken from a socket, MD5, 4+2 parity, direct writes to six drives, and a flush of
-// each before the next body. No HTTP, no signature, no metadata, one flush for each body alone.
+// Measures the minimum cost of a PUT: socket reads, MD5, 4+2 parity, direct writes to six drives, and a flush of each
+// before the next body. No HTTP, signature or metadata, and no shared flushes.
 //   take_floor BYTES DIRECTORY1 ... DIRECTORY6     prints one JSON object
 #include <arpa/inet.h>
 #include <fcntl.h>

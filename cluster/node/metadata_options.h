@@ -11,7 +11,7 @@ namespace firn::server {
 /// How many drive losses a cluster node's local metadata tolerates. The other nodes provide further redundancy.
 std::uint16_t node_losses(std::size_t drives);
 
-/// How a single machine's metadata lies on the drives of the plan,
+/// The layout of a standalone server's metadata on the drives of the plan.
 metadata::Node::Options machine_metadata(const DrivePlan& plan);
 /// The same for a cluster node. Drives that were added later hold no metadata.
 metadata::Node::Options node_metadata(const DrivePlan& plan);

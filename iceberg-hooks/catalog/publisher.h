@@ -21,9 +21,8 @@ struct Plan {
   SharedDocument before;               ///< Null for a creation or a registration.
   SharedDocument after;                ///< Null: the table only has to be unchanged.
 
-  bool registers = false;  ///< The table's files are pinned in the background.
-  bool checks_files =
-      false;  ///< Of a registration: the caller's right to each file is checked, and it is pinned, first.
+  bool registers = false;     ///< The table's files are pinned in the background.
+  bool checks_files = false;  ///< For a registration: first checks the caller's right to each file, and pins it.
   bool guard_off = false;
   /// Set if `after` is the content of an existing file, so that none is written.
   std::optional<metadata::PinnedFile> file;
@@ -33,7 +32,7 @@ struct Plan {
     std::string key, bytes;
   };
   std::vector<NewFile> new_files;   ///< The manifests and lists of a rebased commit, in the table's location.
-  metadata::Encryption encryption;  ///< Of those.
+  metadata::Encryption encryption;  ///< For `new_files`.
 };
 
 /// Makes one attempt to store plans atomically: pins the new files, writes the metadata files, and swaps the pointers.

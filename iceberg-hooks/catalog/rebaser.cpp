@@ -24,7 +24,7 @@ namespace {
 
 constexpr std::size_t kRebaseReadBytesMax = 16 << 20;
 constexpr std::size_t kRebaseWrittenBytesMax = 32 << 20;
-/// Of one decoded manifest list.
+/// The size limit of one decoded manifest list.
 constexpr std::size_t kRebaseListBytesMax = 32 << 20;
 constexpr std::size_t kRebaseManifestsMax = 64;
 constexpr std::size_t kRebaseEntriesMax = 100'000, kRebaseTargetsMax = 10'000;

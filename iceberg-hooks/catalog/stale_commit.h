@@ -41,7 +41,7 @@ class SnapshotMover {
   Result<boost::json::array> moved_updates(boost::json::array updates) const;
 
  private:
-  /// That of the next snapshot, or null.
+  /// The next snapshot's parent, or null.
   const boost::json::object* parent() const { return moved_.empty() ? stale_.head : &moved_.back(); }
 
   const StaleCommit& stale_;

@@ -23,7 +23,7 @@ namespace {
 /// The expiries to undo.
 struct Undoing {
   json::array histories;  ///< Newest first.
-  SnapshotIds snapshots;  ///< Those that the table lacks.
+  SnapshotIds snapshots;  ///< The snapshots missing from the table.
   UnixMs since = 0;       ///< The time of the oldest.
 };
 

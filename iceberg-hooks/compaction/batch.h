@@ -48,7 +48,7 @@ struct Output {
   Files inputs;
   Files applied_positions, applied_equality;  ///< The deletes whose rows the output does not have.
   std::vector<Piece> pieces;                  ///< At least one. Only a sort has more.
-  RowMaps::Saved deleted;                     ///< Of a conversion: the rows that `applied_equality` deletes.
+  RowMaps::Saved deleted;                     ///< For a conversion: the rows that `applied_equality` deletes.
   /// The position deletes on the inputs that the pieces account for. Sorted.
   std::vector<Id> accounted;
 
@@ -58,7 +58,7 @@ struct Output {
 /// The outputs of one commit. All pointers are into `start`.
 struct Batch {
   std::shared_ptr<const View> start;
-  IdMap<ManifestEntry> entries;  ///< Of the inputs and their deletes.
+  IdMap<ManifestEntry> entries;  ///< The entries of the inputs and their deletes.
   std::vector<Output> outputs;
   IdSet converted;  ///< The equality deletes that its conversions replace.
 };

@@ -43,7 +43,7 @@ class BinSorter {
   std::deque<ScratchFile> scratch_;  // By task.
   std::vector<Sorted> sorted_;       // By task.
   std::vector<std::string> places_;
-  std::uint64_t digest_ = 0;  // Of the sorted rows, less those of the outputs so far.
+  std::uint64_t digest_ = 0;  // The digest of the sorted rows, minus that of the outputs so far.
   std::int64_t rows_ = 0;     // Likewise.
 };
 

@@ -41,7 +41,7 @@ class CommitTiming {
   bool must_yield() const { return !lent_ && context_.should_yield(); }
 
   Context& context_;
-  Holds quiet_periods_;               // Of the batch's partitions.
+  Holds quiet_periods_;               // For the batch's partitions.
   std::int64_t oldest_input_ = 0;     // Its file sequence number.
   std::optional<Handover> handover_;  // Set by the first wait.
   Opening offered_ = Opening::none;

@@ -31,7 +31,7 @@ class Committer {
   const std::set<std::string>& named_paths() const { return named_; }
 
  private:
-  /// A snapshot that is ready but for its manifest list.
+  /// A snapshot that is complete except for its manifest list.
   struct Draft {
     std::shared_ptr<const View> base;
     SnapshotChange change;

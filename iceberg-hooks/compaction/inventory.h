@@ -67,7 +67,7 @@ class Inventory {
   const CompactionOptions& options_;
   Worker* worker_;
   std::shared_ptr<const View> view_;
-  std::unordered_map<std::string, std::shared_ptr<const ManifestIndex>> indexes_;  // Of `view_`, by key.
+  std::unordered_map<std::string, std::shared_ptr<const ManifestIndex>> indexes_;  // For `view_`, by key.
   std::unordered_map<std::string, KeptEntries> kept_;                              // By the index's key.
   std::size_t kept_bytes_ = 0;
   std::size_t reference_failures_ = 0;

@@ -55,7 +55,7 @@ struct ManifestIndex;
 struct LiveFile {
   Id id, partition;
   const ManifestIndex* manifest = nullptr;
-  std::int64_t size_bytes = 0;  ///< Of the blob, for a deletion vector.
+  std::int64_t size_bytes = 0;  ///< For a deletion vector, the size of the blob.
   std::int64_t records = 0;
   std::int64_t sequence_number = 0, file_sequence_number = 0;
   std::int64_t snapshot_id = 0;

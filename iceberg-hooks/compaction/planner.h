@@ -22,9 +22,9 @@ struct Plan {
   Backlog backlog;    ///< With the files that a hold or the size of this plan leaves for later.
   Files conversions;  ///< Equality deletes to turn into position deletes.
   std::size_t dangling_deletes = 0, mergeable_manifests = 0;
-  bool metadata_due = false;  ///< Those two alone are worth a commit.
+  bool metadata_due = false;  ///< These two counts alone justify a commit.
   std::map<std::string, std::uint64_t> skipped;
-  Holds quiet_periods;         ///< Of the partitions that have work.
+  Holds quiet_periods;         ///< For the partitions that have work.
   std::optional<Hold> hold;    ///< The first in the order of causes that binds any work, also work that is planned.
   std::size_t held_files = 0;  ///< They are due, and not planned.
   IdMap<UnixMs> held_since;    ///< The new value for TableNotes.

@@ -9,7 +9,7 @@
 
 namespace firn::iceberg::compaction {
 
-/// Keeps the row maps of a batch until its commit. That of a sort takes several bytes for each row.
+/// Keeps the row maps of a batch until its commit. A sort's map takes several bytes per row.
 ///
 /// Threads: the job's io thread. Memory: about 32 MiB, and up to 1 MiB for each further map.
 class RowMaps {

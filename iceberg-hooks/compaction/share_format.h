@@ -26,7 +26,7 @@ struct SharedBin {
 
 struct ShareDescription {
   std::int64_t snapshot_id = 0;
-  std::vector<std::uint64_t> manifests;  ///< Those with inputs, by the low half of their path's id.
+  std::vector<std::uint64_t> manifests;  ///< The manifests with inputs, by the low half of their path's id.
   std::vector<SharedBin> bins;
   std::uint64_t target_file_bytes = 0;
   std::optional<std::int64_t> stitch_group_bytes;
@@ -51,7 +51,7 @@ struct SharedFailure {
 /// One result file. Only a share's first one has more than pieces.
 struct ShareResult {
   std::vector<SharedOutput> outputs;
-  std::vector<std::string> pieces;  ///< Those of all outputs in turn, each as the worker protocol's Rewritten.
+  std::vector<std::string> pieces;  ///< The pieces of all outputs in order, each as the worker protocol's Rewritten.
   std::vector<SharedFailure> failures;
   std::string last_failure;
   std::uint64_t spilled_bytes = 0;

@@ -23,7 +23,7 @@ struct Partition {
   Files data;       ///< Oldest first.
   Files equality;   ///< Newest first. Without the global ones.
   Files positions;  ///< Position delete files and deletion vectors.
-  Files unscoped;   ///< Those of `positions` whose data files are unknown.
+  Files unscoped;   ///< The `positions` whose data files are unknown.
 };
 
 struct DeleteLoad {

@@ -71,7 +71,7 @@ class TableEditor {
   std::optional<std::int64_t> last_spec_;
   std::optional<std::int64_t> last_order_;
   // Snapshot ids. They are ordered, because clients choose them and could make them collide in a hash table.
-  std::vector<std::int64_t> earlier_;  // Those that the table had, or that were restored.
+  std::vector<std::int64_t> earlier_;  // The snapshots that the table had, or that were restored.
   std::set<std::int64_t> added_;
   std::set<std::int64_t> removed_;  // They stay in the document until `finish`.
 };

@@ -24,7 +24,7 @@ static_assert(kFilesInCommitMax < metadata::kCommitFilesMax);
 
 struct Difference {
   TableRoots added;
-  std::vector<SnapshotFiles> parents;  ///< Of added snapshots, as far as they were in the table before.
+  std::vector<SnapshotFiles> parents;  ///< The added snapshots' parents that were already in the table.
   bool removes = false;
 };
 

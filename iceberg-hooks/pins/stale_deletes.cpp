@@ -69,7 +69,7 @@ class History {
     return select_rewrites(id, nodes_.size(), [=](const Rewrite& each) { return each.converted > sequence_number; });
   }
 
-  /// Those of `replaces_before` that Firn committed.
+  /// The snapshots in `replaces_before` that Firn committed.
   std::vector<const SnapshotFiles*> compactions_before(std::int64_t id) const {
     std::vector<const SnapshotFiles*> found = replaces_before(id);
     std::erase_if(found, [this](const SnapshotFiles* replace) { return is_foreign_compaction(replace->id); });
@@ -168,7 +168,7 @@ Task<RemovalCache::Hashes> removed_by(const WarehouseFiles& files, const Snapsho
   co_return shared;
 }
 
-/// Those of `targets` that one of the snapshots removed.
+/// The `targets` that one of the snapshots removed.
 Task<Keys> select_removed(const WarehouseFiles& files, const Keys& targets,
                           const std::vector<const SnapshotFiles*>& replaces) {
   std::vector<RemovalCache::Hashes> removals;

@@ -65,7 +65,7 @@ struct NamedFile {
   bool encrypted = false;
   bool adds_position_deletes = false;           ///< An ADDED position delete file or deletion vector.
   bool adds_data = false;                       ///< An ADDED data file.
-  std::optional<std::int64_t> sequence_number;  ///< Of the data. Inherited numbers read as 0.
+  std::optional<std::int64_t> sequence_number;  ///< The data sequence number. Inherited numbers read as 0.
   std::vector<PartitionValue> partition;        ///< Only for WarehouseFiles::Kind::partitions.
   // For a manifest:
   std::int32_t partition_spec_id = 0;

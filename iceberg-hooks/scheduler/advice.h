@@ -16,7 +16,7 @@ namespace firn::iceberg {
 struct Advice {
   struct Column {
     std::string name;
-    double scan_share = 0;     ///< Of all scans, those that filter on it.
+    double scan_share = 0;     ///< The share of scans that filter on the column.
     double skipped_share = 0;  ///< An estimate: of their bytes, those that clustering would let them skip.
     bool pays = false;         ///< Their saving so far exceeds the cost of sorting the table.
     bool is_ordered = false;   ///< The table's order already serves them.

@@ -25,7 +25,7 @@ struct DropRecord {
 
 struct Drop {
   DropRecord record;
-  UnixMs time = 0;  ///< That of its entry. It names the purge's folder in the trash.
+  UnixMs time = 0;  ///< The time of its entry. It names the purge's folder in the trash.
   metadata::Revision revision = metadata::kAbsent;
   std::optional<metadata::Revision> restore = {};  ///< Since when its purged files move back.
 
@@ -37,7 +37,7 @@ struct Drop {
 
 /// The catalog's DropHandler. Any io thread.
 Task<> record_drop(SchedulerContext& context, const metadata::Table& row, bool purges);
-/// Newest first, with those whose retention has ended. Those of all warehouses if `warehouse` is unset.
+/// Newest first, including drops whose retention has ended. Covers all warehouses if `warehouse` is unset.
 Task<std::vector<Drop>> list_drops(metadata::Client& client, std::optional<BucketId> warehouse);
 /// Sets `restore`, unless an earlier attempt has. Only after its purge.
 Task<> begin_restore(metadata::Client& client, Drop& drop);

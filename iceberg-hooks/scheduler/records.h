@@ -106,9 +106,9 @@ struct TableSchedule {
   std::uint32_t failures = 0;  ///< Consecutive checks that could not load the table.
   std::uint32_t missing = 0;   ///< Consecutive checks at which a remote catalog did not have it.
   TieringState tiering;
-  metadata::Revision rules_revision = metadata::kAbsent;  ///< Of the bucket's lifecycle rules at the last check.
+  metadata::Revision rules_revision = metadata::kAbsent;  ///< The bucket's lifecycle rules at the last check.
   bool follows_advice = false;                            ///< Its policy leaves the columns to cluster by to Firn.
-  std::string chosen_columns;                             ///< Those that Firn has chosen, as in Policy::cluster_by.
+  std::string chosen_columns;  ///< The columns that Firn has chosen, as in Policy::cluster_by.
   UnixMs chosen_ms = 0;
   /// The bytes that only old snapshots keep, if they are many and no policy decides on expiry. Otherwise 0.
   std::uint64_t excess_history_bytes = 0;

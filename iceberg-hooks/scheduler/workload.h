@@ -26,7 +26,7 @@ struct Workload {
   double file_bytes = 1;   ///< The target size.
   double partitions = 1;
   ColumnIds partition_columns = {};  ///< The sources of its partition fields.
-  ColumnIds constant_columns = {};   ///< Those of them that have one value in a partition.
+  ColumnIds constant_columns = {};   ///< The partition columns that have one value per partition.
   ColumnIds ordered = {};            ///< The columns that the table is ordered by.
 
   /// The candidate that saves most, if the saving pays for a sort and the scans plan no more bytes than today.

@@ -16,12 +16,12 @@ namespace firn::iceberg::system {
 /// Stored by position.
 struct AuditSpool {
   AuditLedger ledger;
-  std::string mark = {};  ///< Of a commit that may have added the rows. Empty if none was sent.
+  std::string mark = {};  ///< Identifies a commit that may have added the rows. Empty if none was sent.
   std::vector<Rows::Chunk> chunks = {};
   std::uint64_t records = 0;  ///< That the rows stand for. If it is 0, each row is one record.
   /// Earlier rows that are in data files already.
   std::string staged_manifest = {};
-  std::string staged_mark = {};  ///< Of a commit that may have added those files.
+  std::string staged_mark = {};  ///< Identifies a commit that may have added those files.
   std::uint64_t staged_records = 0;
   std::vector<std::string> staged_files = {};  ///< Their contents, in the manifest's order.
 };

@@ -36,7 +36,7 @@ struct Revocation {
   NameValues settings;  ///< Each changed setting, with the digest of its former value.
 };
 
-/// The settings of a record that bear on rights, by name. An empty value is left out.
+/// The settings of a record that affect rights, by name. Empty values are omitted.
 using Settings = std::map<std::string, std::string>;
 
 const std::string& default_document(const ManagedPolicy& managed) {

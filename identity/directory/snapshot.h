@@ -16,7 +16,7 @@ struct Server {
   const Clock& clock;
   std::string root_access_key;
   std::string root_digest;                ///< Depends on the root's access key and secret key.
-  std::vector<RecordPtr> providers = {};  ///< Those of the settings.
+  std::vector<RecordPtr> providers = {};  ///< The providers from the settings.
 };
 
 /// Builds principals when they are first needed, and caches them in each thread until a newer snapshot is used there.

@@ -41,7 +41,7 @@ class Form {
   Result<std::vector<std::string>> list(std::string_view name, std::string_view suffix = {}) const;
   /// The parameter Tags. The keys differ in more than letter case.
   Result<Pairs> tags() const;
-  /// Whether the action's tag keys differ by case. Those of managed policies do.
+  /// Whether the action's tag keys are case-sensitive, as for managed policies.
   bool has_cased_tags() const;
 
  private:

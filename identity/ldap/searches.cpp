@@ -15,7 +15,7 @@
 namespace firn::ldap {
 namespace {
 
-/// Of OpenLDAP and of Active Directory.
+/// The id attributes of OpenLDAP and Active Directory.
 constexpr auto kIdAttributes = std::to_array<std::string_view>({"entryUUID", "objectGUID"});
 constexpr std::size_t kIdBytesMax = 64;
 constexpr int kNamesakesMax = 100;
@@ -211,7 +211,7 @@ Result<Person> Searches::describe(const Entry& user) {
 
 Result<Person> Searches::authenticate(const Entry& user, const std::string& password) {
   Result<Person> person = describe(user);
-  // Whoever lacks the password learns nothing about the entry.
+  // A caller without the password learns nothing about the entry.
   TRY(connection_.bind(user.dn, password));
   return person;
 }

@@ -70,7 +70,7 @@ struct AccountPass {
   Entities users, groups;
   std::size_t users_done = 0, groups_done = 0;
   std::size_t present = 0;     ///< The users that had access, and for which the server responded.
-  Entities deleted, filtered;  ///< Those of them that are missing.
+  Entities deleted, filtered;  ///< The missing users among them.
   bool is_decided = false;
 };
 

@@ -17,7 +17,7 @@ struct Principals {
   bool negated = false;
   bool everyone = false;
   std::vector<std::string> accounts, canonical_ids;
-  std::vector<std::string> arns;  ///< Of users, roles and role sessions.
+  std::vector<std::string> arns;  ///< Users, roles and role sessions.
   std::vector<std::string> providers;
 };
 

@@ -181,7 +181,7 @@ class Forecast {
   const Evaluator evaluator_;
   const UnixMs now_ms_;
   std::map<std::tuple<const Rule*, Action::Kind, std::string_view>, Total> totals_;
-  std::uint64_t position_ = 0;  ///< Of the last version among those of its key.
+  std::uint64_t position_ = 0;  ///< The last version's position among its key's versions.
   std::uint64_t examined_ = 0, table_versions_ = 0;
   bool is_sample_ = false;
 };

@@ -58,7 +58,7 @@ class LocalNode : public Node {
   void look_for_members();
   virtual bool may_begin() const { return true; }      ///< Whether the local state is known to be the newest.
   virtual Clock& command_clock() { return clock_; }    ///< The source of command timestamps.
-  virtual bool time_is_known() const { return true; }  ///< and whether it can be relied on by now.
+  virtual bool time_is_known() const { return true; }  ///< Whether that clock is reliable yet.
   /// Whether a command may move the state's time back to that clock.
   virtual bool may_reset_time() const { return true; }
 

@@ -77,9 +77,9 @@ class RocksStore {
     std::size_t block_cache_bytes = 64 << 20;
     std::size_t memtable_bytes = 64 << 20;
     bool replaceable = false;  ///< Allows `replace`. Every user must then hold the guard from `use`.
-    /// A scan crosses at most this many removals that were not merged away,
+    /// A scan steps over at most this many unflushed tombstones.
     std::uint64_t removals_per_flush = 32'768;
-    /// and later ones of the same rows hardly more than this: half a millisecond.
+    /// A repeated scan of the same rows steps over about this many, in half a millisecond.
     std::uint64_t removals_worth_a_flush = 1'500;
     double blob_collection_share = kBlobCollectionShare;  ///< Until `fit_blob_collection` (reclaim.h) changes it.
     /// The most that the drives keep in reserve. Files and compactions are sized to fit into a small one.

@@ -150,7 +150,7 @@ class Transfer {
   }
 
  private:
-  /// That of the source, or else the default of the bucket at Firn.
+  /// Uses the source's encryption, or else the default of the Firn bucket.
   Task<> choose_encryption() {
     const Encryption& theirs = headers_.attributes.encryption;
     if (theirs.is_on() && theirs != worker_.last_encryption.first) {
@@ -418,7 +418,7 @@ class Transfer {
   std::uint64_t offset_ = 0;
   bool by_parts_ = false;  ///< The pieces are the source's parts, and not ranges.
   bool verified_ = false;
-  std::string crc_;  ///< Of the received bytes.
+  std::string crc_;  ///< The CRC of the received bytes.
 };
 
 }  // namespace

@@ -14,7 +14,7 @@ namespace {
 using namespace firn;
 using namespace firn::metadata;
 
-/// What a command can find: a bucket, an extent's place and lease, an upload with a part, an object.
+/// The state that commands run against: a bucket, a set and a lease for extents, an upload with a part, and an object.
 class World {
  public:
   World() {

@@ -1,4 +1,4 @@
-// Files of the metadata log and records of its log set: refused, or entries that lie inside what was read.
+// Metadata log files and log set records are either rejected, or yield entries within the input.
 #include <cstdint>
 #include <string>
 #include <string_view>

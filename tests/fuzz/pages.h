@@ -22,7 +22,7 @@ ByteView bytes_of(const Page& page) {
   return std::as_bytes(std::span(&page, 1));
 }
 
-/// What lies behind a page that `page_of` took.
+/// The input after the page that `page_of` consumed.
 template <class Page>
 std::string_view behind(std::string_view input) {
   return input.substr(std::min(input.size(), sizeof(Page)));

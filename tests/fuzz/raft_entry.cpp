@@ -1,5 +1,4 @@
-// What a cluster's log and its messages carry: any bytes are refused or decoded, and what was decoded is written as it
-// was.
+// Raft log entries and cluster messages: any input is rejected, or decodes and re-encodes to the same bytes.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -19,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const ClusterMessage message = parse_message(bytes);
   FIRN_ASSERT(message.kind == 0 || make_message(message.kind, message.payload) == bytes);
   (void)decode_raft_entry(bytes);
-  // With a checksum that fits: what lies behind it is reached too.
+  // Add a valid checksum, to reach the code behind that check.
   std::string sealed;
   append_little(sealed, xxh3(as_bytes(bytes)));
   sealed += bytes;

@@ -1,5 +1,4 @@
-// What a peer may send to the shard port: a frame is waited for, refused, or believed; what is believed says the same
-// when it is written again.
+// Input to the shard port: a frame is incomplete, rejected or accepted. An accepted frame survives a round trip.
 #include <cstdint>
 #include <string_view>
 

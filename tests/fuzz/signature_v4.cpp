@@ -1,4 +1,4 @@
-// Signature V4 in header and query: no input is let in, since none can be signed with a secret that nobody knows.
+// Signature V4 in header and query: no input may authenticate, since the secret is unknown.
 #include <boost/beast/http/fields.hpp>
 #include <cstddef>
 #include <cstdint>

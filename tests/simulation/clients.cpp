@@ -109,7 +109,7 @@ boost::asio::awaitable<void> Clients::copy(Node& node, std::string key) {
   request.attributes.content_type = operation.token;
   const auto answer = co_await node.store().copy(std::move(request));
   end(node, operation, answer ? Result<metadata::Committed>(answer->committed) : answer.error());
-  // Of the source, perhaps, and not of the condition.
+  // The missing key may be the source, and not the condition's.
   if (operation.refusal == Errc::no_such_key) operation.refusal = Errc::source_changed;
 }
 

@@ -28,7 +28,7 @@ class Clients {
 
   /// `operations` of one client.
   boost::asio::awaitable<void> run(std::size_t operations);
-  /// Reads the whole object and gives its token. Says when its bytes are not those of its etag.
+  /// Reads the entire object and returns its token. Reports bytes that do not match its ETag.
   Task<std::string> read(Node& node, std::string key);
   std::uint64_t bytes_read() const { return bytes_read_; }
 

@@ -183,7 +183,7 @@ void Cluster::replace_drive(DriveIndex drive) {
   drives_[drive.value].capacity_bytes = some_capacity();
 }
 
-/// Nodes of before did not tell it.
+/// Older releases reported no capacity.
 std::uint64_t Cluster::some_capacity() { return scenario_.varied ? random.between(1, 4) << 40 : 0; }
 
 void Cluster::wrong(std::string what) {
@@ -246,7 +246,7 @@ void Cluster::note_moves(std::uint64_t index) {
   map_ = after;
 }
 
-/// Nothing that somebody holds may be removed. What has lost its last holder never gets one again.
+/// A referenced extent must not be removed. An extent that lost its last reference never gets another.
 void Cluster::removing(DriveIndex drive, const ExtentId& extent) {
   ++outcome.removed;
   const auto held = metadata::find_held(log.state(), extent);
@@ -269,7 +269,7 @@ void Cluster::check_shards(const metadata::MapRecord& now, const metadata::SetRe
   if (!extents) return wrong("the extents of a set can't be read");
   for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
     const auto places = places_of(set, shard);
-    // What nobody can have noticed yet is not counted yet: that another drive is in its place.
+    // A drive replacement that no node can have noticed is not counted yet.
     const bool counted = std::ranges::any_of(places, [&](DriveIndex index) {
       const auto* record = server::find_drive(now, index);
       return record->out || record->uuid != drives_[index.value].drive->uuid();

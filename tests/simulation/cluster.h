@@ -27,9 +27,9 @@ class Cluster {
   boost::asio::awaitable<void> start(NodeId id);
   /// With `power`, what its drives had not synced is gone too.
   void kill(NodeId id, bool power);
-  /// Those that are not up and should be.
+  /// The nodes that should be up and are not.
   std::vector<NodeId> down() const;
-  /// Brings what the map has of nodes and drives that came into being, and ends what it says is gone for good.
+  /// Creates the nodes and drives that were added to the map, and stops the retired ones.
   boost::asio::awaitable<void> follow_map();
   bool retired(NodeId id) const { return retired_.contains(id); }
 
@@ -40,19 +40,19 @@ class Cluster {
 
   /// Every drive is in, no extent is short of a shard, and nothing waits to be removed.
   bool whole() const;
-  /// Nothing is left to move, and drives are as full as each other, but for those that leave, which are empty.
+  /// Whether the rebalance is complete: no moves remain, draining drives are empty, and the others are equally full.
   bool level();
   /// Why not, if not.
   const std::string& uneven() const { return uneven_; }
   /// The drives that leave, and what they have.
   std::string leaving() const;
-  /// What is short of shards is short of those that belong on this drive alone.
+  /// Whether all missing shards belong on this drive.
   bool only_short_on(DriveIndex drive) const;
   /// Nothing that nobody refers to is left on any drive, nor what has moved to another.
   bool clean() const { return orphans().empty(); }
   std::string orphans() const;
   const metadata::MapRecord& map() const { return map_; }
-  /// Compares what metadata says with what is on drives. Where it contradicts, `wrong` is told.
+  /// Compares the metadata with the drives, and reports mismatches to `wrong`.
   void check();
   void wrong(std::string what);
 

@@ -10,7 +10,7 @@ namespace {
 
 using std::chrono::microseconds;
 
-/// A peer that says nothing for so long is given up: RemoteDrives::Options::silence_max.
+/// The timeout for a silent peer: RemoteDrives::Options::silence_max.
 constexpr std::chrono::seconds kSilence{3};
 constexpr std::uint64_t kSlowMicroseconds = 400'000;
 
@@ -181,7 +181,7 @@ void Drive::crash(bool power) {
       ++at;
     }
   }
-  // What start-up finds is whole and durable by then. Removals that the index had not flushed are forgotten.
+  // Records that startup finds are intact and durable afterwards. Unflushed index removals are lost.
   for (auto& [key, removed] : removed_) {
     if (!removed.record.synced && power) continue;
     if (random_.one_in(2)) continue;

@@ -51,12 +51,12 @@ class Drive {
   void break_down() { broken_ = true; }
   void set_full(bool full) { full_ = full; }
   void set_slow(bool slow) { slow_ = slow; }
-  /// What a sync has answered for may be lost with the power.
+  /// Lets a power loss drop synced data.
   void set_lying(bool lying) { lying_ = lying; }
   /// Flips a bit of some record; which, or nothing where there is none.
   std::optional<volume::RecordKey> flip_a_bit();
 
-  /// The record is gone, and nobody was told.
+  /// Drops the record silently.
   void lose(const volume::RecordKey& key) { records_.erase(key); }
   /// A record under this name, of the bytes of another.
   void plant(const volume::RecordKey& key, const volume::RecordKey& like) { records_[key] = records_.at(like); }

@@ -51,7 +51,7 @@ boost::asio::awaitable<void> Faults::strike() {
 boost::asio::awaitable<void> Faults::kill_one() {
   const NodeId node = some_node();
   cluster_.kill(node, random_.one_in(2));
-  // Longer and shorter than it takes to be put out.
+  // Both longer and shorter than the time until its drives are marked out.
   co_await last(12'000);
   co_await cluster_.start(node);
 }
@@ -133,7 +133,7 @@ boost::asio::awaitable<void> Faults::replace_drives(bool all_of_node) {
   if (flipped_ || (!broken && !cluster_.whole()) || !cluster_.down().empty()) co_return;
   const DriveIndex drive = broken ? *broken_ : some_drive().index();
   if (server::find_drive(cluster_.map(), drive) == nullptr) {
-    broken_.reset();  // It was given up.
+    broken_.reset();  // It was declared lost.
     co_return;
   }
   if (broken) {

@@ -6,16 +6,15 @@
 
 namespace firn::simulation {
 
-/// What goes wrong, one thing after another and several at once. What destroys shards for good (a drive replaced by an
-/// empty one, a wiped node, a flipped bit) comes only while nothing else is short of a shard, so that no more than m
-/// are ever lost.
+/// Injects faults, sequentially and concurrently. Faults that destroy shards (an empty replacement drive, a wiped node,
+/// a flipped bit) occur only while no extent is degraded, so at most m shards are ever lost.
 class Faults {
  public:
   Faults(Cluster& cluster, Random random, bool stops) : cluster_(cluster), random_(random), stops_(stops) {}
 
   /// Until `ended`.
   boost::asio::awaitable<void> run(const bool& ended);
-  /// Ends every fault that does not end by itself. What was flipped is still to be found: by reading every extent.
+  /// Ends every persistent fault. Flipped bits remain, and are found by reading every extent.
   boost::asio::awaitable<void> heal();
   /// Puts an empty drive in the place of one that broke. False when nothing is left to rebuild it from.
   boost::asio::awaitable<bool> replace_broken();

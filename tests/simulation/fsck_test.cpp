@@ -94,7 +94,7 @@ boost::asio::awaitable<void> raises_no_alarm(Runtime& runtime) {
     for (const auto& extent : patient.extents()) held.insert(to_string(extent.extent));
     EXPECT_EQ(report.missing_records, 0U);
     EXPECT_EQ(report.unreadable, 0U);
-    // What a refused write left under a lease that is closed by now may be there for a moment.
+    // The leftovers of a rejected write may briefly outlive their lease.
     for (const auto& line : report.details) {
       EXPECT_FALSE(held.contains(line.substr(7, line.find(' ', 7) - 7))) << line;
     }
@@ -110,7 +110,7 @@ boost::asio::awaitable<void> finds_what_was_planted(Runtime& runtime) {
   Patient patient(runtime);
   co_await patient.cluster.begin();
   co_await patient.work(60);
-  co_await sleep(200s);  // What is freed is gone, orphans too.
+  co_await sleep(200s);  // Freed extents and orphans are deleted by then.
   co_await patient.whole();
   const auto extents = patient.extents();
   EXPECT_GE(extents.size(), 3U);
@@ -136,11 +136,10 @@ boost::asio::awaitable<void> finds_what_was_planted(Runtime& runtime) {
 
   const volume::RecordKey like{.extent = extents[2].extent, .stripe = 0, .shard = 1};
   Drive& drive = patient.drive_of(extents[2], 1);
-  // The first lease was granted to the first node; all later ones are higher. It was given up when it was full, or is
-  // closed by that node's next start.
+  // The first node got the lowest lease. It was closed when exhausted, or is closed by that node's next start.
   patient.cluster.kill(NodeId{1}, false);
   co_await patient.cluster.start(NodeId{1});
-  co_await sleep(200s);  // What writes that were refused had left is swept.
+  co_await sleep(200s);  // The leftovers of rejected writes are swept.
   drive.plant({.extent = {LeaseId{1}, 999'999}, .stripe = 0, .shard = 1}, like);
   drive.plant({.extent = {LeaseId{1'000'000}, 1}, .stripe = 0, .shard = 1}, like);  // Never granted: not ours to judge.
   const FsckReport orphaned = co_await patient.fsck();

@@ -50,7 +50,7 @@ struct GivingUp : ::testing::Test {
       change.set_leaving(gone, true);
     });
   }
-  /// Of what was written with all its shards before the drive was lost.
+  /// Commits an extent that was written with all its shards before the drive was lost.
   void commit() { ASSERT_TRUE(machine.apply(metadata::put_extent(bucket, "key", {lease, 1}, 100'000))); }
   std::uint64_t below_full_redundancy() const {
     return metadata::query::count_below_full_redundancy(machine.state).value();
@@ -100,7 +100,7 @@ TEST_F(GivingUp, IsBegunOnceAndEndedWhereItWasBegun) {
 TEST_F(GivingUp, CountsOnNothingThatADriveHeldBeforeItsPlaceWentToAnotherAndCameBack) {
   change([this](MapChange& change) { change.begin_move(SetId{1}, 0, to); });
   change([this](MapChange& change) { change.finish_move(SetId{1}, 0, to); });
-  // The first drive is told to remove what has moved. Then the other one is lost.
+  // The first drive deletes the moved shards. Then the other one is lost.
   change([this](MapChange& change) {
     change.put_out(to);
     change.set_leaving(to, true);

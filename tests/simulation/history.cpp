@@ -90,7 +90,7 @@ std::string History::judge(const Operation& operation) const {
   return seen ? "" : "gave what was not there then";
 }
 
-/// Nothing may come to be that nobody asked for.
+/// Every change must result from a request.
 std::string History::explain(const std::string& key, const Change& change) const {
   const bool asked = std::ranges::any_of(operations_, [&](const Operation& operation) {
     if (operation.key != key || operation.began >= change.index) return false;

@@ -11,21 +11,21 @@
 
 namespace firn::simulation {
 
-/// What a client asked for, and what it was told. `began` and `ended` are the numbers of entries that were committed
-/// then: every order that the clients could have seen is one of these numbers' order.
+/// A client's request and its response. `began` and `ended` are the committed entry counts at those times. Every order
+/// that clients could observe is consistent with them.
 struct Operation {
   enum class Kind { put, remove, get };
   enum class End { acknowledged, refused, unknown };
   Kind kind = Kind::get;
   std::string key;
-  std::string token;  ///< Of what is put: its content type, which no other operation's is. Of what was read.
+  std::string token;  ///< Identifies the object written or read: a content type unique to one put.
   metadata::Conditions conditions;
   std::uint64_t began = 0;
   std::uint64_t ended = 0;
   End end = End::unknown;
   Errc refusal = Errc::internal;
-  std::uint64_t committed = 0;  ///< Of an acknowledged put: which entry.
-  bool existed = false;         ///< Of an acknowledged removal.
+  std::uint64_t committed = 0;  ///< The log entry of an acknowledged put.
+  bool existed = false;         ///< The result of an acknowledged removal.
 };
 
 /// Checks clients' operations against the order in which changes were made: linearizability with a witness.
@@ -49,7 +49,7 @@ class History {
     std::string token;
   };
   using Changes = std::vector<Change>;
-  /// What the key held after entry `index`.
+  /// The key's value after entry `index`.
   const Change& at(const std::string& key, std::uint64_t index) const;
   /// Some state of the key between the entries, both ends included, fulfils the condition.
   template <class Condition>

@@ -66,7 +66,7 @@ boost::asio::awaitable<void> LogGroup::carry(LogEntry::Kind kind, metadata::Orig
   if (to.value == 0) co_return;
   const bool arrived = co_await network_.carry(from, to);
   if (!arrived) co_return;
-  // Whoever led was frozen with it in its hands, and passes it on when it wakes up.
+  // The leader froze while holding the proposal, and forwards it on waking.
   const bool held_up = random_.one_in(200);
   if (held_up) {
     co_await sleep(std::chrono::milliseconds(random_.between(500, 30'000)));

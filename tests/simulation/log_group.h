@@ -14,8 +14,8 @@
 
 namespace firn::simulation {
 
-/// The log that all nodes agree on, the state that comes of it, and who leads. It stands in for Raft: entries are
-/// ordered and never lost once committed; until then they may be dropped, come late, or twice in another order.
+/// A stand-in for Raft: the agreed log, its state, and the leader. Committed entries are ordered and never lost. Until
+/// then they may be dropped, delayed, duplicated or reordered.
 ///
 /// The state is one for all nodes, and what a node reads of it is never older than a barrier allows; that each replica
 /// comes to the same is checked by `replay`.
@@ -33,9 +33,9 @@ class LogGroup {
 
   const metadata::MapState& state() const { return state_; }
   metadata::MapState& mutable_state() { return state_; }  ///< To break it.
-  /// Of the beginning.
+  /// The initial node count.
   std::uint32_t nodes() const { return nodes_; }
-  /// A node that came later hears of everything, and has a vote once one that had is gone for good.
+  /// Adds a learner. It becomes a voter once a voter is retired.
   void join(NodeId node) { learners_.insert(node); }
   void retire(NodeId node);
   /// Entries 1.. in order.
@@ -48,12 +48,12 @@ class LogGroup {
   std::function<void(const Error&)> on_failed;
 
   NodeId leader() const { return leader_; }
-  /// As the node itself believes: one that was deposed may not know it yet.
+  /// The node's own view: a deposed leader may not know yet.
   bool leads(NodeId node) const;
   bool leader_has_quorum() const { return leader_.value != 0 && has_quorum(leader_); }
   void depose();
 
-  /// On its way to whoever leads then. Nothing says what became of it.
+  /// Sends a proposal to the current leader, without reporting the outcome.
   boost::asio::awaitable<void> carry(metadata::LogEntry::Kind kind, metadata::Origin origin, std::string command);
   /// Deposes leaders that are cut off, and elects others. Until `ended`.
   boost::asio::awaitable<void> hold_elections(const bool& ended);
@@ -62,7 +62,7 @@ class LogGroup {
   /// be running. `replay` does not work afterwards.
   void restore(metadata::MapState backup);
 
-  /// What a replica comes to that applies the whole log anew, with a restart after `restart_at`.
+  /// The state of a replica that replays the entire log, with a restart after `restart_at`.
   Result<metadata::MapState> replay(std::uint64_t restart_at) const;
 
  private:

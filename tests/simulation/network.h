@@ -9,12 +9,12 @@
 
 namespace firn::simulation {
 
-/// What nodes say to each other: late, or lost. Node 0 is whoever watches from outside and is never cut off.
+/// Delays and drops messages between nodes. Node 0 is an outside observer, and is never partitioned.
 class Network {
  public:
   Network(Random random, Trace& trace) : random_(random), trace_(trace) {}
 
-  /// A message on its way. False when it got lost; whoever waits for an answer waits in vain.
+  /// Delivers one message. False if it was lost, in which case no response arrives.
   boost::asio::awaitable<bool> carry(NodeId from, NodeId to);
 
   bool connected(NodeId from, NodeId to) const {

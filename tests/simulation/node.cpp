@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// A node that is there answers within milliseconds: Cluster asks with this deadline.
+/// The heartbeat deadline that Cluster uses. A live node responds within milliseconds.
 constexpr auto kHelloDeadline = 1s;
 /// Small, so that bodies of a few KB are extents.
 constexpr std::uint64_t kInlineBytesMax = 300;
@@ -26,13 +26,13 @@ constexpr auto kLateAppendMax = 10s;
 constexpr auto kLookPause = 50ms;
 constexpr auto kOutPatience = 2s;
 
-/// Of those who still read what is gone by now.
+/// The grace period for readers of deleted data.
 constexpr auto kGrace = 5s;
 
 /// So that some drives return before anything is freed without them, and some after.
 constexpr auto kRemovalPatience = 8s;
 
-/// So that some drives return before they are given up, and some after.
+/// Chosen so that some drives return before they are declared lost, and some after.
 constexpr auto kAbsencePatience = 5s;
 constexpr auto kFailurePatience = 3s;
 
@@ -159,7 +159,7 @@ Task<> Node::settle_map(const std::function<Map()>& first_map) {
     ground_.drives[drive.value].drive->recovery_noted();
   }
   CO_TRY(co_await settle_replacements(replacements));
-  // What was changed since the map was read, before anybody told the keeper.
+  // Picks up map changes made after the read, but before the MapKeeper received notifications.
   CO_TRY_LET(Map newest, co_await client_.cluster_map());
   if (!alive()) co_return error(Errc::cancelled, "killed");
   map_changed(newest);
@@ -173,7 +173,7 @@ Task<> Node::settle_map(const std::function<Map()>& first_map) {
   co_return Unit{};
 }
 
-/// As the links to their drives tell it: those of a node that is not reached are absent.
+/// Simulates the shard links: the drives of an unreachable node are absent.
 boost::asio::awaitable<void> Node::watch_peers() {
   while (alive()) {
     std::set<NodeId> unreached;
@@ -228,7 +228,7 @@ boost::asio::awaitable<void> Node::reconcile() {
   }
 }
 
-/// Who retires the node closes its leases by this.
+/// Retiring the node uses this entry to close its leases.
 Task<> Node::note_gateway() {
   if (!ground_.moves) co_return Unit{};
   const auto noted = co_await client_.find_config(server::gateway_entry(id_));

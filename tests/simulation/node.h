@@ -22,7 +22,7 @@
 
 namespace firn::simulation {
 
-/// What stands while nodes come and go.
+/// The environment that outlives node restarts.
 struct Ground {
   Runtime& runtime;
   Network& network;
@@ -31,7 +31,7 @@ struct Ground {
   struct Place {
     std::unique_ptr<Drive> drive;
     NodeId owner;
-    std::uint64_t capacity_bytes = 0;  ///< As the node says; 0: it says nothing.
+    std::uint64_t capacity_bytes = 0;  ///< As the node reports it. 0: not reported.
   };
   std::vector<Place>& drives;
   std::function<void(DriveIndex, const ExtentId&)> removing;
@@ -39,8 +39,8 @@ struct Ground {
   bool zones = false;  ///< Nodes say where they stand.
 };
 
-/// One start of a node's process: the store, the volume client, the keeper of the map, and what a leader does, all of
-/// them the product's, put together like server::Node, over simulated drives, network and log.
+/// One run of a node's process. Assembles the real store, volume client, MapKeeper and leader logic as server::Node
+/// does, over simulated drives, network and log.
 class Node {
  public:
   /// How long a node may take to notice that another one has gone or returned.
@@ -55,7 +55,7 @@ class Node {
   void begin_to_leave() { stopping_ = true; }
   /// All that comes before a planned stop, as far as it gets.
   boost::asio::awaitable<void> leave();
-  /// From now on nothing it does has an effect. What it began has to end: `bury`.
+  /// The node has no further effects. Call `bury` to wait for its pending work.
   void kill();
   boost::asio::awaitable<void> bury();
 

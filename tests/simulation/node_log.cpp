@@ -28,13 +28,13 @@ void NodeLog::spawn(boost::asio::awaitable<void> work) {
 
 void NodeLog::send(LogEntry::Kind kind, std::uint64_t sequence, std::string command) {
   const metadata::Origin origin{.member = parts_.node.value, .start = parts_.start, .sequence = sequence};
-  // What is on its way stays so when the process is gone.
+  // A proposal in flight outlives the process.
   boost::asio::co_spawn(parts_.executor, parts_.group.carry(kind, origin, std::move(command)), rethrow);
 }
 
 void NodeLog::propose(std::unique_ptr<metadata::Proposal> proposal) {
   if (!alive_) return proposal->fail(error(Errc::cancelled, "killed"));
-  auto pending = std::make_shared<Pending>();  // Shared by whoever carries it out and whoever sees it applied.
+  auto pending = std::make_shared<Pending>();  // Shared by the proposer and the apply path.
   pending->proposal = std::move(proposal);
   spawn(carry_out(std::move(pending)));
 }

@@ -5,15 +5,14 @@
 
 namespace firn::simulation {
 
-/// Whoever adds nodes and drives to the cluster, has others drained, and retires them, amid all else that happens.
+/// A simulated operator that adds, drains and retires nodes and drives, concurrently with all other activity.
 class Operator {
  public:
   Operator(Cluster& cluster, Random random) : cluster_(cluster), random_(random) {}
 
   /// Until `ended`.
   boost::asio::awaitable<void> run(const bool& ended);
-  /// What was begun is brought to its end: until all that leaves is retired, and the rest is as full as each other. So
-  /// long as `go_on`.
+  /// Runs until all draining drives are retired and the others are equally full, or until `go_on` is false.
   boost::asio::awaitable<bool> finish(std::function<bool()> go_on);
 
  private:

@@ -27,11 +27,11 @@ using server::PlannedMove;
 constexpr erasure::Shape kShape{4, 2};
 constexpr std::uint64_t kExtentBytes = 100'000;
 constexpr std::size_t kAll = 1'000'000;
-/// What is written later replaces what is there.
+/// Later writes overwrite earlier ones.
 constexpr std::uint64_t kKeys = 60;
 
-/// Map and metadata are the product's. What drives hold is a list, and what moves, is repaired or left behind is done
-/// bit by bit, so that a restart may find any of it half done.
+/// Uses the real map and metadata, and models drive contents as lists. Moves, repairs and cleanup advance in small
+/// steps, so that a restart can interrupt any of them.
 class Restarts {
  public:
   struct Size {
@@ -113,7 +113,7 @@ class Restarts {
     return true;
   }
 
-  /// An empty drive takes the place of one of a node that is away, if the others have enough of everything.
+  /// Replaces a drive of a node that is down with an empty one, if all extents stay readable.
   void replace_drive(std::uint32_t node) {
     for (const auto& [extent, set] : set_of_) {
       if (readable(extent) < needed(extent)) return;
@@ -242,7 +242,7 @@ class Restarts {
       std::erase_if(shards, [&](const Shard& shard) { return shard.first == extent; });
   }
 
-  /// As Mover does it: finished is what a whole walk has found in its new place.
+  /// As in Mover, a move finishes once a full scan finds all its records on the target.
   void move() {
     std::vector<PlannedMove> finished;
     for (const auto& set : map_.sets) {
@@ -307,7 +307,7 @@ class Restarts {
   }
 
   unsigned needed(const ExtentId& extent) const { return server::find_set(map_, set_of_.at(extent))->data_shards; }
-  /// Once the nodes that are away have returned.
+  /// Assumes that the nodes that are down have returned.
   bool survives_any_node(const ExtentId& extent) {
     return std::ranges::all_of(map_.drives, [&](const auto& lost) {
       unsigned left = 0;
@@ -338,7 +338,8 @@ class Restarts {
     }
   }
 
-  /// What is not counted as missing is where readers look, and what lacks nothing can be read while one node is away.
+  /// Checks that shards not recorded as missing are where readers expect them, and that fully redundant extents are
+  /// readable with one node down.
   void check() {
     std::map<ExtentId, std::uint32_t> missing;
     for (const auto& extent : degraded()) {

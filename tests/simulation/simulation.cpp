@@ -95,7 +95,7 @@ boost::asio::awaitable<void> conclude(Cluster& cluster, Faults& faults, Operator
   if (!co_await wait_until(cluster, whole, "what a check found bad is not repaired")) co_return;
   co_await sleep(Node::kWatchPause);  // The last fault may have ended only just now.
   co_await read_all(cluster, clients);
-  // Leases close with time, also where nobody writes; then nothing is left of what was begun and not finished.
+  // Leases close over time even without writes. No leftovers of unfinished writes remain after that.
   const auto clean = [&] { return cluster.whole() && (growth == nullptr || cluster.level()) && cluster.clean(); };
   if (!co_await wait_until(cluster, clean, "orphans are not collected")) {
     cluster.wrong("left, without a holder:" + cluster.orphans());

@@ -10,14 +10,14 @@
 
 namespace firn::simulation {
 
-/// What a run is made of. Everything else comes from the seed.
+/// The parameters of a run. Everything else derives from the seed.
 struct Scenario {
   std::uint64_t seed = 1;
   std::size_t clients = 3;
-  std::size_t operations = 60;  ///< Of each client.
+  std::size_t operations = 60;  ///< Per client.
   /// Called after each entry that was applied: what a broken guard would leave.
   std::function<void(metadata::MapState&)> sabotage;
-  bool stops = true;         ///< Nodes are stopped as planned, too. Without: seeds of before that was so.
+  bool stops = true;         ///< Include planned stops. False reproduces seeds that predate them.
   bool moves = false;        ///< Nodes and drives are added, drained and retired, too.
   bool varied = false;       ///< Drives are of different sizes, and nodes stand in three zones.
   bool three_nodes = false;  ///< Else four or six.
@@ -25,8 +25,8 @@ struct Scenario {
 };
 
 struct Outcome {
-  std::vector<std::string> wrong;  ///< What must not be, in words. Empty: all held.
-  std::uint64_t trace = 0;         ///< Of all events, in order.
+  std::vector<std::string> wrong;  ///< The violated invariants. Empty if all held.
+  std::uint64_t trace = 0;         ///< A hash of all events, in order.
   std::uint64_t events = 0;
   std::uint64_t entries = 0;
   std::size_t acknowledged = 0;
@@ -38,7 +38,7 @@ struct Outcome {
   std::uint64_t given_up = 0;
   std::uint64_t narrow_extents = 0;  ///< Committed in sets with the narrow coding.
   std::uint64_t grown = 0;           ///< Nodes and drives that were added, drained or retired.
-  double seconds = 0;                ///< Of simulated time.
+  double seconds = 0;                ///< Simulated time.
 };
 
 /// Runs one cluster with its clients and faults, heals it, and checks what it has come to. On io thread 0 of `runtime`,

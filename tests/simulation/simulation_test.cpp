@@ -100,8 +100,8 @@ TEST(Simulation, KeepsEveryPromiseWithZonesAndDrivesOfDifferentSizes) {
   run_seeds({.moves = true, .varied = true}, kGrowing);
 }
 
-/// Repair once took for good what was on a drive unsynced; a drive that came in while extents were reclaimed was not
-/// told when telling it failed, or when whoever was to tell it died.
+/// Regression seeds: repair accepted unsynced records as good; and a drive marked in during reclamation missed removals
+/// if the request failed or its sender died.
 TEST(Simulation, KeepsEveryPromiseWhereItOnceDidNot) {
   World world;
   for (const std::uint64_t seed : {128, 175, 276}) {

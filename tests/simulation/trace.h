@@ -25,7 +25,7 @@ class Random {
   std::uint64_t below(std::uint64_t bound) { return next() % bound; }
   std::uint64_t between(std::uint64_t low, std::uint64_t high) { return low + below(high - low + 1); }
   bool one_in(std::uint64_t count) { return below(count) == 0; }
-  /// A generator of its own, so that what one part asks for does not shift what another gets.
+  /// An independent generator, so that one component's draws do not affect another's.
   Random fork() { return Random(next()); }
 
  private:

@@ -56,7 +56,7 @@ extern "C" int timerfd_settime(int timer, int flags, const itimerspec* value, it
   state.timer = timer;
   state.due = (flags & TFD_TIMER_ABSTIME) != 0 ? state.elapsed : wait == 0 ? kNever : state.elapsed + wait;
   std::uint64_t fired = 0;
-  (void)!read(timer, &fired, sizeof fired);  // What has fired is taken back.
+  (void)!read(timer, &fired, sizeof fired);  // Clears the expiry count.
   return 0;
 }
 

@@ -10,7 +10,7 @@
 
 namespace firn::simulation {
 
-/// Wakes whoever waits, in the order they came.
+/// Wakes all waiters in FIFO order.
 class Signal {
  public:
   void notify() {

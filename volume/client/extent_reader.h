@@ -41,7 +41,7 @@ class PieceReader final : public ExtentReader {
 
   std::shared_ptr<Core> core_;
   const std::vector<ExtentPart> parts_;
-  std::size_t part_ = 0;           // The next piece's part,
+  std::size_t part_ = 0;           // The next piece's part.
   std::uint64_t part_offset_ = 0;  // The next piece's offset in that part's range.
 
   std::deque<Ahead> pieces_;       // In order; the front one is the caller's while handed_over_.

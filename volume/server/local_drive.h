@@ -82,8 +82,8 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
     bool preparing = false;                    ///< The next segment, or more space in `current`.
     std::uint64_t grown_ahead_from_bytes = 0;  ///< The size of `current` at the last early growth request.
     bool prepared_ahead = false;               ///< Asked for while `current` was filling.
-    std::uint64_t attempts = 0;                ///< Preparations that have ended,
-    std::optional<Error> refusal;              ///< and why the last one brought nothing, if so.
+    std::uint64_t attempts = 0;                ///< The number of finished preparations.
+    std::optional<Error> refusal;              ///< The error of the last preparation, if it failed.
   };
   struct Reserved {
     std::shared_ptr<OpenSegment> segment;

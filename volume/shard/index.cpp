@@ -84,7 +84,7 @@ constexpr std::size_t kBlockCacheBytes = 16U << 20;
 constexpr std::uint64_t kFirstLevelBytes = 16U << 20;
 /// In the first level; twice that in each below it. 80 million records are some 60 tables: nearly all stay open.
 constexpr std::uint64_t kTableBytes = 16U << 20;
-/// Each flush leaves a table, most of them tiny. So many are merged at once,
+/// Each flush creates a table, usually a tiny one. This many are compacted together.
 constexpr int kFlushesPerMerge = 8;
 /// How many tables may pile up behind a long compaction before writes slow down, and before they stop.
 constexpr int kFlushesSlow = 40;

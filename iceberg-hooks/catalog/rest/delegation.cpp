@@ -27,7 +27,7 @@ bool is_root_key(const identity::Principal* principal) {
          !principal->is_service_account;
 }
 
-/// A route of the table. That of a staged table also names its location, which the catalog has no row for.
+/// A route of the table. A staged table's route also names its location, for which the catalog has no row.
 std::string table_endpoint(const Call& call, const Loaded& loaded, std::string_view route) {
   const std::string levels = fmt::to_string(fmt::join(call.name.levels, "\x1f"));
   std::string path = fmt::format("v1/{}/namespaces/{}/tables/{}/{}", call.caller.warehouse.name, encode_name(levels),

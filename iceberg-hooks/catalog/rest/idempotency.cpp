@@ -60,8 +60,8 @@ Task<Response> run_once(Call& call, const std::string& key, Handler handler, Rep
   Result<Response> response = co_await handler(call);
   if (response || !is_final(response.error().code)) co_return response;
 
-  // The cause may be that a duplicate of this request has just succeeded. If not, storing the error keeps a duplicate
-  // that is still running from succeeding after the client was told of a failure.
+  // The cause may be that a duplicate of this request has just succeeded. If not, storing the error keeps a running
+  // duplicate from succeeding after the client has received a failure.
   const Error& failure = response.error();
   metadata::CommitTables record{.bucket = call.caller.warehouse.id};
   record.idempotency = {key,

@@ -155,7 +155,7 @@ Task<Response> report_metrics(Call& call) {
                                 report.bytes);
     return Unit{};
   };
-  // Only those who can scan the table have a say in its order.
+  // Only callers that can scan the table influence its order.
   CO_TRY_LET(const bool reads, co_await call.is_allowed("s3tables:GetTableData", call.name));
   if (reads) CO_TRY(co_await offload<Unit>(call.runtime, call.request.body.size(), read));
   co_return no_content();

@@ -45,9 +45,9 @@ struct Type {
   std::uint32_t depth = 1;            ///< Levels of nesting, through named types too.
   std::uint32_t size = 0;             ///< Bytes of a fixed; symbols of an enumeration.
   std::string logical_type;           ///< Empty if there is none.
-  const Type* items = nullptr;        ///< Of an array or a map.
-  std::vector<Field> fields;          ///< Of a record.
-  std::vector<const Type*> branches;  ///< Of a union.
+  const Type* items = nullptr;        ///< For an array or a map.
+  std::vector<Field> fields;          ///< For a record.
+  std::vector<const Type*> branches;  ///< For a union.
 };
 
 /// A parsed Avro schema. Recursive types are rejected: Iceberg has none, and they would unbound a value's depth.

@@ -82,7 +82,7 @@ Task<> check_unchanged(objects::Store& store, const Drop& drop, KeyUse use) {
   const auto found = co_await store.find(drop.key().bucket, use.key);
   if (found.code() == Errc::no_such_key) co_return refusal("was deleted");
   CO_TRY(found);
-  // A rename keeps the time, but not the order. Those since the restore began are its own.
+  // A rename keeps the time, but not the order. Renames since the restore began are the restore's own.
   const metadata::Revision revision = metadata::revision_at(found->object.order);
   const bool is_renamed = revision > drop.revision && (!drop.restore || revision < *drop.restore);
   if (is_renamed || found->object.modified_ms > drop.time) co_return refusal("was written again after the drop");

@@ -16,7 +16,7 @@ namespace firn::events {
 /// Consumer::state.
 struct StreamState {
   std::uint64_t generation = 0;  ///< The rules in force at the cursor. 0: none.
-  std::string error;             ///< Of the latest delivery.
+  std::string error;             ///< The error of the latest delivery.
   UnixMs error_ms = 0;
 };
 

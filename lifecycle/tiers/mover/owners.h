@@ -17,7 +17,7 @@ struct Services;
 
 struct Sharing {
   UnixMs noticed_ms = 0;  ///< When another store's mark was found. 0 again after a recovery.
-  UnixMs claimed_ms = 0;  ///< Of the last recovery. 1: the tier has had marks from the start. 0: neither.
+  UnixMs claimed_ms = 0;  ///< The time of the last recovery. 1: the tier has had marks from the start. 0: neither.
 };
 
 /// The part of `firn tier recover` that needs no new shard epoch.

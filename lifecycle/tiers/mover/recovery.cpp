@@ -306,7 +306,7 @@ class Recovery {
     }
     if (remote.code() != Errc::corrupt) {
       if (is_inconclusive(remote) || object.tiered->tier == tier_) co_return remote.error();
-      // The other tier may be gone for good, or only down. Its copy is given up only for one that is verified.
+      // The other tier may be lost, or only down. Its copy is abandoned only for a verified one.
       if (wanted.found.empty()) co_return false;
       const metadata::Tiered location{.tier = tier_, .slices = wanted.found};
       CO_TRY(co_await read_whole(services_.remotes.read(location, {0, object.stored_bytes()}), object));

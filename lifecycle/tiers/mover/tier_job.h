@@ -42,7 +42,7 @@ struct Lane {
 struct TierJob {
   std::string name;
   jobs::Scope scope = jobs::Scope::group_leader;  ///< A job of the cluster's leader serves all groups.
-  std::string unit;                               ///< Of Lane::done, for `firn jobs`.
+  std::string unit;                               ///< The unit of Lane::done, for `firn jobs`.
   bool (*has_work)(const Lane& lane) = nullptr;
   /// One pass. The next begins at once if this one did something and there is still work.
   Task<> (*pass)(Lane& lane) = nullptr;

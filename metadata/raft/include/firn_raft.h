@@ -83,8 +83,8 @@ struct FirnRaftMember {
   std::uint64_t id;
   std::uint64_t matched;  // The leader alone knows this
   bool voter;
-  bool active;             // and this
-  bool needs_snapshot;     // and this,
+  bool active;             // Leader only.
+  bool needs_snapshot;     // Leader only.
   std::uint64_t snapshot;  // Leader only: the last entry of the member's pending snapshot. 0: none.
 };
 

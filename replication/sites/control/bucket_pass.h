@@ -12,7 +12,7 @@ namespace firn::replication {
 /// Fences the buckets for which a site knows a higher term.
 Task<> fence_buckets(const Services& services, const std::vector<metadata::BoundBucket>& buckets, const Views& views);
 
-/// What a node keeps between its passes.
+/// The state that a node keeps between its passes.
 struct PassState {
   Followers& followers;
   metadata::RecoveredBuckets& recovered;

@@ -26,7 +26,7 @@ struct ReplicaStatus {
   ReplicaState state = ReplicaState::unknown;
   std::optional<std::uint64_t> lag_changes = {}, lag_bytes = {}, lag_seconds = {};
   std::optional<UnixMs> unknown_since_ms = {};
-  std::optional<KnownLag> last_known_lag = {};  ///< Of this site's replica, while the writer is unreachable.
+  std::optional<KnownLag> last_known_lag = {};  ///< For this site's replica, while the writer is unreachable.
   std::optional<SyncProgress> sync = {};
   std::string problem = {};
   std::optional<std::uint64_t> holes = {}, resyncs = {};

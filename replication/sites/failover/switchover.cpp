@@ -68,7 +68,7 @@ Result<> check_follows(const BoundBucket& own, const BoundBucket& theirs, const 
   return cannot_take_over(own, target, why);
 }
 
-/// A site that returns keeps aside what the holes of a promoted writer lack. The next writer would not tell it of them.
+/// A returning site sets aside the versions in a promoted writer's holes. The next writer would not report those holes.
 Task<> check_holes_are_known(const Services& services, const Membership& membership, const BoundBucket& own) {
   const metadata::Term& term = own.binding.terms.back();
   if (own.binding.holes == 0 || term.kind != metadata::Term::Kind::promotion) co_return Unit{};
@@ -250,7 +250,7 @@ class Handover {
   const RequestSwitchover request_;
   SwitchoverProgress progress_;
   BoundBuckets written_;
-  // Of the target's replicas.
+  // The state of the target's replicas.
   std::map<Uuid, std::uint64_t> applied_;
   std::map<Uuid, metadata::Problem> problems_;
 };

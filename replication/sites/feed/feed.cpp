@@ -134,7 +134,7 @@ Error must_sync(const Caller& caller, const BucketRef& bucket) {
                                                 caller.membership.own().name, bucket.name, caller.peer.name));
 }
 
-/// A diverged caller must not be told to sync again, because that would replace its changes.
+/// A diverged caller must not be sent into a resync, which would replace its changes.
 Task<> check_caller_position(const Services& services, const Caller& caller, const ReadLog& request, BucketId bucket) {
   using Kind = metadata::LocatedPosition::Kind;
   CO_TRY_LET(const bool kept, co_await keeps_changes_after(services, caller, bucket, request.after.sequence));

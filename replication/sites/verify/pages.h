@@ -26,7 +26,7 @@ struct VerifiedPage {
   std::vector<metadata::KeyedVersion> versions;
   bool truncated = false;
   std::vector<metadata::Hole> holes;
-  std::vector<metadata::Change> changes;  ///< Those between `since` and `position` that may affect the page.
+  std::vector<metadata::Change> changes;  ///< The changes between `since` and `position` that may affect the page.
 };
 
 /// Errc::site_diverged if `since` is not in the log; consumer_lost if the changes after it were trimmed; site_conflict

@@ -128,7 +128,7 @@ TEST(BufferRegions, HoldLargeBuffersEachWithinOne) {
   EXPECT_FALSE(Buffer::region_of(Buffer(kPageBytes).data()));
 }
 
-/// What this thread keeps for its next buffers is small afterwards, so in no region.
+/// Fills this thread's buffer cache with small buffers, which are in no region.
 void give_back_what_is_kept() {
   std::vector<Buffer> small;
   for (int i = 0; i < 100; ++i) small.emplace_back(kPageBytes);
@@ -197,7 +197,7 @@ TEST(Bytes, AndTextAreTwoViewsOfTheSame) {
   EXPECT_EQ(as_text(as_bytes(text)), text);
 }
 
-/// What the kernel may still read into or write from must not be anybody's.
+/// Memory that the kernel may still access must not be reused.
 TEST(HeldMemory, IsGivenToNobodyUntilItIsLetGo) {
   constexpr std::size_t kBytes = 3 * kPageBytes;
   Buffer buffer(kBytes);

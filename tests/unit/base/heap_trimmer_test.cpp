@@ -11,7 +11,7 @@ namespace {
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)  // They replace malloc.
 TEST(HeapTrimmer, ReturnsTheHolesBetweenLiveBlocksOnceTheProcessHasGrown) {
   constexpr std::size_t kBlocks = 2048, kBlockBytes = 64 << 10, kKeptEvery = 16;
-  malloc_trim(0);  // Of earlier tests.
+  malloc_trim(0);  // Releases the memory of earlier tests.
   HeapTrimmer trimmer;
   EXPECT_FALSE(trimmer.trim_if_grown());
   std::vector<std::string> blocks(kBlocks, std::string(kBlockBytes, 'x'));

@@ -48,7 +48,7 @@ TEST(Absences, OfANodeEndAsLossesOnlyAfterLong) {
 TEST(Absences, OfADriveWhoseNodeServesMeanThatItHasFailed) {
   const auto map = without(cluster_of(4, 2), {DriveIndex{3}});
   Absences absences{kPatience};
-  const auto back = kBegan + kPatience.node / 2;  // Of the node, and without the drive.
+  const auto back = kBegan + kPatience.node / 2;  // The node returns without the drive.
   absences.look(map, nobody, kBegan);
   absences.look(map, everybody, back);
   EXPECT_EQ(absences.lost(map, back), Drives{}) << "it may open later than the others";

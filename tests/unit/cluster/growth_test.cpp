@@ -19,7 +19,7 @@ std::size_t undone(const metadata::SetRecord& set) {
   return static_cast<std::size_t>(std::ranges::count(set.moves, false, &metadata::MoveRecord::done));
 }
 
-/// Begins what is to begin; then some of what is under way ends.
+/// Starts the planned moves, then finishes some of the running ones.
 Map step(Map map, std::mt19937& random) {
   const auto next = next_growth_step(map);
   map = changed(map, [&](MapChange& change) {

@@ -38,7 +38,7 @@ Hello serving(std::uint32_t node) {
   return hello;
 }
 
-/// Of a node that has begun to lead so many, and has heard none yet.
+/// A new leader of `nodes` nodes, before any heartbeat.
 Liveness none_heard(std::uint32_t nodes) {
   std::vector<NodeId> all;
   for (std::uint32_t node = 1; node <= nodes; ++node) all.push_back(NodeId{node});

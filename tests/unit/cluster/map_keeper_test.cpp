@@ -59,7 +59,7 @@ struct AMapKeeper : testing::Test {
     co_await keeper.stop();
     co_return Unit{};
   }
-  /// What the log says of it.
+  /// Applies a change and returns its log output.
   std::string change(std::function<void(MapChange&)> changes) {
     testing::internal::CaptureStderr();
     const auto changed = cluster.run(keeper.change(std::move(changes)));

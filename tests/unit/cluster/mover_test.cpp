@@ -268,7 +268,7 @@ TEST_F(Moving, CountsOnNoWalkThatBeganBeforeTheMoveWasGivenUpAndBeganAgain) {
   EXPECT_EQ(target->keys(), source.keys());
 }
 
-/// What shard 0 leaves behind on a drive of this node.
+/// The leftovers of shard 0 on a drive of this node.
 struct LeavingBehind : Moving {
   LeavingBehind() : Moving({.grace = std::chrono::milliseconds(0)}) {}
 

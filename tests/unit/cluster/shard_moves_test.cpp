@@ -16,7 +16,7 @@
 namespace firn::server {
 namespace {
 
-/// It answers the list of a set's extents as the test says.
+/// Lets the test supply the list of a set's extents.
 class ListingMetadata final : public MapMetadata {
  public:
   using MapMetadata::MapMetadata;
@@ -24,7 +24,7 @@ class ListingMetadata final : public MapMetadata {
   std::atomic<std::size_t> lists = 0;
 
   Task<std::vector<metadata::DegradedExtent>> list_extents(SetId, ExtentId, std::size_t) override {
-    co_await boost::asio::post(boost::asio::use_awaitable);  // As one that is asked over the network.
+    co_await boost::asio::post(boost::asio::use_awaitable);  // Suspends like a network call.
     ++lists;
     co_return list();
   }
@@ -110,7 +110,7 @@ struct GivingUpDrainedNodes : GivingUpShards {
         })) {
     metadata.list = [] { return std::vector<metadata::DegradedExtent>(); };
   }
-  /// Those that can be read without these nodes, or the others.
+  /// The sets that are, or are not, readable without these nodes.
   std::vector<Members> sets(bool readable) const {
     std::vector<Members> found;
     const auto map = metadata.map();

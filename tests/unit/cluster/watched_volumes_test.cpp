@@ -6,7 +6,7 @@ namespace firn::server {
 namespace {
 namespace watched_volumes_test {
 
-/// Writes nothing, and takes another map whenever it is told to.
+/// Writes nothing, and accepts any new map.
 class NoVolumes final : public volume::Client {
  public:
   class Writer final : public volume::ExtentWriter {

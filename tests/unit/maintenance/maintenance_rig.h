@@ -16,24 +16,24 @@
 
 namespace firn::test {
 
-/// What maintenance asks of metadata: holders, the free queue and the list of missing shards, set by the test.
+/// Fake metadata for maintenance. The test sets the references, the free queue and the missing shards.
 ///
 /// Threads: any; what maintenance does happens on an io thread.
 class GarbageMetadata final : public FakeMetadata {
  public:
   void hold(ExtentId extent);
   void free(const volume::WrittenExtent& extent, UnixMs freed_ms);
-  /// What is under the lease may still be being written, whatever anybody says of first open leases.
+  /// Marks the lease as open, regardless of the reported first open lease.
   void open(LeaseId lease);
   void miss(const volume::WrittenExtent& extent, std::uint32_t shards);
   std::size_t freed() const;
-  /// What is recorded missing of the extent.
+  /// The extent's shards that are recorded as missing.
   std::uint32_t missing(ExtentId extent) const;
   /// Extents that repair took off the list, in that order.
   std::vector<ExtentId> made_whole() const;
   std::string config(const std::string& name) const;
 
-  /// Of the recorded map.
+  /// The version of the stored map.
   std::function<std::uint64_t()> map_version;
   std::function<SetEpoch(SetId)> set_epoch;
   /// Run once, when an entry of the free queue is about to be dropped.

@@ -78,7 +78,7 @@ TEST_F(Sweeping, HasOldLeasesClosedBeforeItLooks) {
   run(other_runner.stop());
 }
 
-/// A node is away that has lease 100 open, and may still be writing under it. Those that are heard are at 105.
+/// An unreachable node has lease 100 open, and may still be writing. The reachable nodes are at 105.
 struct SweepingWithoutANode : Sweeping {
   SweepingWithoutANode() {
     metadata.open(LeaseId{100});

@@ -29,13 +29,13 @@ struct Repairing : ::testing::Test, test::MaintenanceRig {
     metadata.miss(extent, shards);
     return extent;
   }
-  /// Those of lease 1 with these counters.
+  /// The extents of lease 1 with these counters.
   static std::vector<ExtentId> in_order(std::initializer_list<std::uint64_t> counters) {
     std::vector<ExtentId> ids;
     for (const std::uint64_t counter : counters) ids.push_back(extent_id(1, counter));
     return ids;
   }
-  /// New extents go to this set alone. Set 2 is like the first one, but for drive 5, in whose place it has drive 4.
+  /// Sends new extents only to this set. Set 2 equals the first, with drive 4 instead of drive 5.
   void write_to(SetId set) {
     volume::ClusterMap map = cluster.map();
     ++map.version;
@@ -278,7 +278,7 @@ TEST_F(Repairing, OwesAShardAgainWhereItsDriveWasReplacedBeforeTheRepairWasRecor
   metadata.miss(extent, 0b10);
   auto replacement = std::make_shared<volume::testing::FakeDrive>(DriveIndex{1});
   metadata.before_mark_good = [&] {
-    // It waits for a leader, and what the new drive owes is listed first.
+    // While it waits for a leader, the new drive's shards are queued for repair.
     replace_drive(replacement, extent.set);
     metadata.miss(extent, 0b10);
   };

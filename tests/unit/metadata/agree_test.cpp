@@ -27,7 +27,7 @@ struct Moments : ::testing::Test {
   }
   void remove_own(const std::string& name) { ASSERT_TRUE(names.apply(DeleteBucket{name, {}})); }
 
-  /// The first `groups` of them leap.
+  /// The first `groups` groups apply their epoch bump.
   std::vector<Node::RenamedBucket> begin_to_go_on(std::size_t groups) {
     const Agreed agreed = agree({read_moment(names.state).value(), read_moment(other.state).value()});
     now_ms += 1'000;

@@ -3,7 +3,7 @@
 #include "groups/group_map.h"
 #include "machine.h"
 
-/// What apply decides about buckets whose names are group 0's and whose rest is another group's: decision 0015.
+/// Tests apply for buckets that are named in group 0 and stored in another group: decision 0015.
 namespace firn::metadata {
 namespace {
 namespace assigned_buckets_test {

@@ -22,7 +22,7 @@ namespace {
 
 std::atomic<bool> syncs_fail{false};
 
-/// A folder whose files are not synced while this is there: whoever wants that waits.
+/// Blocks syncs of files in a folder for this object's lifetime.
 class Hanging {
  public:
   explicit Hanging(const std::filesystem::path& folder) { set(folder.string() + "/"); }
@@ -48,7 +48,7 @@ class Hanging {
 
 }  // namespace
 
-/// In place of the C library's, for all that is in this process.
+/// Overrides the C library's function for the whole process.
 extern "C" int fdatasync(int file) {
   while (Hanging::has(file)) std::this_thread::sleep_for(std::chrono::milliseconds(10));
   if (!syncs_fail) return static_cast<int>(::syscall(SYS_fdatasync, file));
@@ -223,7 +223,7 @@ TEST_F(ClusterDrives, ALogThatIsGoneOnOneDriveIsFilledFromTheOther) {
     fs::remove_all(log_of(gone));
     ASSERT_TRUE(cluster_.start(1));
     expect_all(gone * 20 + 20);
-    // What was filled is enough alone.
+    // The newly filled drive suffices on its own.
     EXPECT_TRUE(cluster_.wait_until([this] { return members() == 2; }));
     cluster_.node(1).drive_failed(DriveIndex{static_cast<std::uint16_t>(1 - gone)});
     EXPECT_TRUE(cluster_.wait_until([this] { return members() == 1; }));
@@ -262,7 +262,7 @@ TEST_F(ClusterDrives, HaveNoFileOfTheLogOpenWhenAllItsCopiesAreDamaged) {
 /// Its own vote would wait for its drives, and the other's is not enough.
 TEST(ClusterLeader, WhoseDrivesHangLeadsOnUnlessTheOthersCanElectOneByThemselves) {
   TestCluster cluster(3);
-  cluster.options.election_ticks = 100;  // A leader that hears nobody for so long steps down, and none can follow it.
+  cluster.options.election_ticks = 100;  // An isolated leader steps down after this, and none could succeed it.
   cluster.begin(3);
   const std::uint32_t first = cluster.leader();
   ASSERT_NE(first, 0u);
@@ -367,7 +367,7 @@ int damage_state(const fs::path& drive) {
   int damaged = 0;
   for (const fs::directory_entry& entry : fs::directory_iterator(drive / "meta" / "state")) {
     const bool is_table = entry.path().extension() == ".sst" || entry.path().extension() == ".blob";
-    std::error_code gone;  // One that has been replaced may go at any time.
+    std::error_code gone;  // An obsolete file may be deleted at any time.
     const auto bytes = entry.file_size(gone);
     if (!is_table || gone || bytes < 64 << 10) continue;
     const auto middle = static_cast<std::streamoff>(bytes / 2);
@@ -382,8 +382,7 @@ int damage_state(const fs::path& drive) {
   return damaged;
 }
 
-/// Waits until no file of the nodes' states has come or gone for a second. One that is merged away takes its damage
-/// along.
+/// Waits until the nodes' sets of state files are stable for a second. A compaction would delete a damaged file.
 bool settle(TestCluster& cluster, std::initializer_list<std::uint32_t> nodes) {
   std::set<fs::path> files;
   auto since = std::chrono::steady_clock::now();
@@ -413,7 +412,7 @@ TEST(ClusterSnapshot, IsWholeThoughACopyOfTheStateIsDamaged) {
     ASSERT_TRUE(cluster.wait_until([&] { return cluster.node(node).status().persisted_index >= 25; }));
   }
   ASSERT_TRUE(settle(cluster, {1, 2}));
-  // Either may lead by the time that the third is let in.
+  // Either may be the leader when the third joins.
   for (const std::uint32_t node : {1U, 2U}) ASSERT_GT(damage_state(cluster.drive(node, 0)), 0);
   ASSERT_TRUE(cluster.join(3));
   EXPECT_TRUE(cluster.wait_until([&] { return cluster.node(3).status().applied_index >= 30; }));

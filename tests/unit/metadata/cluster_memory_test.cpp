@@ -8,7 +8,7 @@
 #include "machine.h"
 #include "test_cluster.h"
 
-/// What a node did before it ended, and may have forgotten, does no harm when it starts again.
+/// Actions that a node took before it stopped, and may have forgotten, do no harm after its restart.
 namespace firn::metadata {
 namespace {
 

@@ -52,7 +52,7 @@ TEST(Cluster, SparesNodesThatDontWaitForItTheNewsOfEachCommit) {
   cluster.begin(3);
   const std::uint32_t leader = cluster.leader();
   ASSERT_NE(leader, 0U);
-  ASSERT_TRUE(create(cluster, leader, "first"));  // What an election leads to is said by then.
+  ASSERT_TRUE(create(cluster, leader, "first"));  // The election's messages have been sent by then.
   const std::uint64_t before = cluster.network().sent_by(NodeId{leader});
   constexpr std::uint64_t kWrites = 50;
   for (std::uint64_t i = 0; i < kWrites; ++i) ASSERT_TRUE(create(cluster, leader, "bucket-" + std::to_string(i)));
@@ -132,7 +132,7 @@ TEST(Cluster, BringsABehindNodeUpToDateWhileItWritesAfterARestart) {
   for (int round = 0; round < 4; ++round) {
     cluster.stop(3);
     write(1, 20);
-    // From here on nobody has in memory what node 3 lacks, and of what is new some is not on drives yet.
+    // After this, no node has node 3's missing entries in memory, and some new entries are not on disk yet.
     for (const std::uint32_t node : {1U, 2U}) cluster.stop(node);
     for (const std::uint32_t node : {1U, 2U}) ASSERT_TRUE(cluster.start(node));
     std::vector<std::thread> writers;
@@ -218,7 +218,7 @@ TEST(Cluster, FillsAWipedNodeFromASnapshotUnderANewNumber) {
 
 TEST(Cluster, BringsANodeBackFromTheLogThoughAnotherLeadsByThen) {
   TestCluster cluster(3);
-  cluster.options.entries_kept = 2'000;  // And ten whoever needs them.
+  cluster.options.entries_kept = 2'000;  // Ten of them are kept unconditionally.
   cluster.begin(3);
   const NodeId first{cluster.leader()};
   ASSERT_TRUE(cluster.wait_until([&] { return cluster.network().has_sent(first, kKeepLog); }));
@@ -247,7 +247,7 @@ TEST(Cluster, FillsANodeAtOnceThoughTheLeaderChangedWhileItFetched) {
   cluster.wipe(3);
   const Result<> joined = cluster.join(3);
   ASSERT_TRUE(joined) << joined.error().detail;
-  // Whichever leads by the time that it is let in.
+  // The node that is the leader when it joins.
   NodeId first;
   ASSERT_TRUE(cluster.wait_until([&] {
     for (const NodeId node : {NodeId{1}, NodeId{2}}) {
@@ -364,7 +364,7 @@ TEST(Cluster, HasNoLeaderForThoseWithoutAVoteEitherOnceAllVotersAreGone) {
 
 TEST(Cluster, ReplacesAVoterThatStaysAwayAndTakesItBackAsAFollower) {
   TestCluster cluster(4);
-  cluster.options.voter_lost_after = std::chrono::seconds(3);  // One that is there may seem silent for a second.
+  cluster.options.voter_lost_after = std::chrono::seconds(3);  // A live node may seem silent for a second.
   cluster.begin(3);
   ASSERT_TRUE(cluster.join(4));
   ASSERT_TRUE(create(cluster, 4, "before"));
@@ -413,7 +413,7 @@ std::uint64_t test_seed() {
   return given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device{}();
 }
 
-/// What one client did: names of its own, so that whoever finds one taken has applied its own proposal twice.
+/// One client's results. Its names are unique, so a name that is taken means that its proposal was applied twice.
 struct Writer {
   std::set<std::string> acknowledged, unknown;
   std::vector<std::string> twice;

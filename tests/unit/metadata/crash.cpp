@@ -59,8 +59,8 @@ std::string body_of(std::mt19937_64& random) {
   ::_exit(0);
 }
 
-/// The first difference between what the node holds and what was acknowledged, or nothing. `outcome.open` is settled by
-/// what is there.
+/// The first difference between the node's state and the acknowledged writes, if any. The state resolves
+/// `outcome.open`.
 std::string compare(TestNode& node, CrashOutcome& outcome) {
   const auto bucket = node.run(node.client().find_bucket("b"));
   if (!bucket) return outcome.acknowledged.empty() ? "" : "the bucket is gone";
@@ -90,8 +90,7 @@ struct Child {
 
 /// Runs `work`, which is given a pipe to speak to, in a process of its own.
 ///
-/// RocksDB's threads do not survive a fork and are not started again: this process must not have had any, so whoever
-/// starts a node does it in here.
+/// RocksDB's threads neither survive a fork nor restart. This process must never have any, so start nodes only in here.
 Child in_other_process(TestNode& node, const std::function<void(int pipe)>& work) {
   int ends[2];
   FIRN_ASSERT(::pipe(ends) == 0);

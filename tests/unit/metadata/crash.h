@@ -8,7 +8,7 @@
 
 namespace firn::metadata {
 
-/// What a process that ended had been told: key and body of each acknowledged put, empty for a delete.
+/// The writes acknowledged before a crash: key and body of each put, with an empty body for a delete.
 using Acknowledged = std::map<std::string, std::string>;
 
 /// How the other process ends.
@@ -30,8 +30,8 @@ struct CrashOutcome {
 };
 CrashOutcome crash(TestNode& node, const CrashPlan& plan, const Acknowledged& before);
 
-/// Starts the node in another process and gives the first difference between what it holds and what was acknowledged,
-/// or nothing. `outcome.open` is settled by what is there.
+/// Starts the node in another process. Returns the first difference between its state and the acknowledged writes, if
+/// any. The state resolves `outcome.open`.
 std::string what_is_lost(TestNode& node, CrashOutcome& outcome);
 
 }  // namespace firn::metadata

@@ -45,7 +45,7 @@ class MetadataDrives : public testing::Test {
       EXPECT_EQ(as_text(found->inline_bodies.at(0).bytes), body(i, bytes));
     }
   }
-  /// What is put from now on is in the log alone when the node stops.
+  /// Later puts are only in the log when the node stops.
   void leave_log() {
     node_.options.flush_at_stop = false;
     start();
@@ -97,7 +97,7 @@ class MetadataDrives : public testing::Test {
     int damaged = 0;
     for (const char* suffix : {".sst", ".blob"}) {
       for (const fs::path& file : state_files(drive, suffix)) {
-        // One that has been replaced may go at any time.
+        // An obsolete file may be deleted at any time.
         std::error_code gone;
         const std::uintmax_t bytes = fs::file_size(file, gone);
         if (!gone && flipped(file, bytes / 3)) ++damaged;
@@ -124,7 +124,7 @@ TEST_F(MetadataDrives, AreReplacedInTheLogSetWhenTheirFolderVanishes) {
   ASSERT_TRUE(full_size());
   EXPECT_EQ(members(), (std::vector<std::uint16_t>{0, 2, 3}));
   EXPECT_EQ(node_.failed_drives(), std::vector<std::uint16_t>{1});
-  // What was written before and after is on the new member too.
+  // The new member has both the earlier and the later writes.
   vanish(node_.drive(0));
   put(100, 110);
   ASSERT_TRUE(full_size());
@@ -187,7 +187,7 @@ TEST_F(MetadataDrives, ThatWereRetiredWhileTheNodeWasDownAreNotAskedForAgain) {
   start();
   ASSERT_TRUE(full_size());
   node_.stop();
-  // Of the five that stay two more may be lost, and no third.
+  // The five remaining drives tolerate two more losses, but not three.
   expect_two_may_go(1);
 }
 
@@ -260,7 +260,7 @@ TEST(MetadataOnTwoDrives, LiesOnBothAgainAfterAStartThatNamedOne) {
 TEST_F(MetadataDrives, ThatMissedTheLatestAreNotStartedFrom) {
   put(0, 20);
   node_.stop();
-  // Drive 0 is away while drives 1 to 5 go on.
+  // Drive 0 is absent while drives 1 to 5 continue.
   fs::rename(node_.drive(0), node_.path() / "away");
   start();
   put(20, 40);
@@ -325,7 +325,7 @@ TEST_F(MetadataDrives, WithDamagedTablesAnswerFromAnotherCopyAndAreRepaired) {
   damage_tables(0);
   expect_all(400, 3'000);
   EXPECT_GT(node_.node().status().copies_repaired, 0u);
-  // What nobody has read is repaired by whoever reads everything.
+  // Verification repairs the damage that no read has found.
   ASSERT_EQ(node_.run(node_.node().verify())->problems, 0u);
   node_.stop();
   vanish(node_.drive(1));

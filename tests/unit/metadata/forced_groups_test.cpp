@@ -45,7 +45,7 @@ class ForcedGroups : public testing::Test {
     return found && cluster_.run(survivor().find_object(found->id, "key", true));
   }
 
-  fs::path kept(std::uint16_t drive) { return cluster_.drive(0, drive); }  // Of no node.
+  fs::path kept(std::uint16_t drive) { return cluster_.drive(0, drive); }  // Belongs to no node.
   void stop_survivor() {
     for (const GroupId group : {GroupId{0}, GroupId{1}}) {  // With all that was acknowledged.
       EXPECT_TRUE(cluster_.run(cluster_.node(kSurvivor).groups().at(group.value)->client().list_buckets("", "", 1)));
@@ -145,7 +145,7 @@ TEST_F(ForcedGroups, GoOnWhereGroup0HasLostTheNameOfABucketAndAMap) {
   expect_goes_on();
 }
 
-/// Every place at which the process may end: nobody starts on what is left, and doing it again ends it.
+/// At every crash point, the partial state prevents a start, and a rerun completes.
 TEST_F(ForcedGroups, AreForcedToTheEndWhenThatWasCutShort) {
   keep_this_moment();
   make_bucket("c");

@@ -13,7 +13,7 @@ constexpr std::uint32_t kSurvivor = 3;
 class ForcedMembership : public testing::Test {
  protected:
   ForcedMembership() : cluster_(3) {
-    cluster_.options.local.flush_at_stop = false;  // What is applied is lost with the process: the log has it.
+    cluster_.options.local.flush_at_stop = false;  // Applied entries survive only in the log.
     cluster_.begin(3);
     kept_bucket_ = make_bucket(1, "kept");
     EXPECT_TRUE(cluster_.run(cluster_.client(1).put_cluster_map(six_drives(1, 1))));
@@ -59,7 +59,7 @@ class ForcedMembership : public testing::Test {
   bool has_bucket(std::uint32_t node, const std::string& name) {
     return cluster_.run(cluster_.client(node).find_bucket(name)).has_value();
   }
-  /// Nodes 1 and 2, which have most votes of before, find out that these count no more.
+  /// Nodes 1 and 2, the former majority, find that their metadata is stale.
   void expect_the_others_end() {
     for (const std::uint32_t node : {1, 2}) {
       EXPECT_TRUE(cluster_.wait_until([&] { return cluster_.node(node).status().failed; })) << "node " << node;
@@ -95,7 +95,7 @@ TEST_F(ForcedMembership, GivesOutNothingThatTheLostMajorityGaveOut) {
   const auto put = cluster_.run(cluster_.client(kSurvivor).put_object(put_inline(kept_bucket_, "new", "x")));
   ASSERT_TRUE(put) << put.error().detail;
   EXPECT_GT(put->order, lost->order);
-  // What it writes on drives that have records of then can't be taken for those, and these are orphans.
+  // New extents cannot be confused with records from the lost changes, which are orphans.
   const std::vector<ExtentId> written{{lost_lease, 1}, {kept_lease_, 2}, {kept_lease_, 1}};
   const auto needed = cluster_.run(cluster_.client(kSurvivor).needed(written));
   ASSERT_TRUE(needed) << needed.error().detail;

@@ -304,7 +304,7 @@ TEST_F(Groups, AreBackedUpAndRestoredTogether) {
     ASSERT_TRUE(cluster.run(client(1).put_object(put_inline(bucket.id, "key", "of " + bucket.name))));
   }
   const LeaseId lost = put(buckets[1], "extent").lease;
-  const std::filesystem::path file = cluster.drive(0, 0);  // Of no node.
+  const std::filesystem::path file = cluster.drive(0, 0);  // Belongs to no node.
   std::filesystem::create_directories(file.parent_path());
   const Result<> saved = cluster.run(cluster.node(2).backup(file));
   ASSERT_TRUE(saved) << saved.error().detail;
@@ -331,7 +331,7 @@ TEST_F(Groups, AreBackedUpAndRestoredTogether) {
 
 TEST_F(Groups, AreNotTakenBackByNodesThatMissedTheRestore) {
   begin();
-  const std::filesystem::path file = cluster.drive(0, 0);  // Of no node.
+  const std::filesystem::path file = cluster.drive(0, 0);  // Belongs to no node.
   std::filesystem::create_directories(file.parent_path());
   ASSERT_TRUE(cluster.run(cluster.node(1).backup(file)));
   ASSERT_TRUE(cluster.run(client(1).create_bucket("later", "")));
@@ -355,7 +355,7 @@ TEST_F(Groups, AreRestoredWithoutARootCredential) {
   ASSERT_TRUE(cluster.run(client(1).put_cluster_map(six_drives(1, 1))));
   ASSERT_TRUE(cluster.run(client(1).put_config(std::string(kRootEntry), "user and password")));
   ASSERT_TRUE(cluster.run(client(1).put_config("other", "kept")));
-  const std::filesystem::path file = cluster.drive(0, 0);  // Of no node.
+  const std::filesystem::path file = cluster.drive(0, 0);  // Belongs to no node.
   std::filesystem::create_directories(file.parent_path());
   ASSERT_TRUE(cluster.run(cluster.node(1).backup(file)));
   cluster.wipe(1);
@@ -374,7 +374,7 @@ TEST_F(Groups, ComeToWhatHadOneWhenItIsRestored) {
     buckets.push_back(cluster.run(client(1).create_bucket(name, "")).value());
     ASSERT_TRUE(cluster.run(client(1).put_object(put_inline(buckets.back().id, "key", "of " + name))));
   }
-  const std::filesystem::path file = cluster.drive(0, 0);  // Of no node.
+  const std::filesystem::path file = cluster.drive(0, 0);  // Belongs to no node.
   std::filesystem::create_directories(file.parent_path());
   ASSERT_TRUE(cluster.run(cluster.node(1).backup(file)));
   cluster.wipe(1);

@@ -17,7 +17,7 @@ class Guard : public WarehouseTest {
   std::optional<Errc> remove(const std::string& key) {
     return machine.apply_for<std::vector<Deleted>>(DeleteObjects{bucket, {{.key = key}}}).value().at(0).failure;
   }
-  /// Of the table as it is now.
+  /// A release for the table's current version.
   ReleaseFiles release(Keys keys, std::uint8_t number = 1) {
     const Table now = table(number);
     return {.bucket = bucket, .id = now.id, .version = now.version, .keys = std::move(keys), .settles = now.unsettled};

@@ -3,7 +3,7 @@
 #include "apply/leap.h"
 #include "machine.h"
 
-/// Two states with one past. One goes on and is lost; the other leaps.
+/// Two states with a common history. One continues and is lost, and the other applies an epoch bump.
 namespace firn::metadata {
 namespace {
 

@@ -8,7 +8,7 @@
 #include "server/membership.h"
 #include "test_node.h"
 
-/// What stays of a cluster's log for members that lack it.
+/// Tests log retention for lagging members.
 namespace firn::metadata {
 namespace {
 
@@ -105,7 +105,7 @@ class KeptLog : public testing::Test {
     EXPECT_TRUE(log_->begin(1, {1}, 1));
     log_->set_start(1, 1);
     log_->start([](const std::vector<CommittedEntry>&) {});
-    for (std::uint64_t written = 0; written < kEntries; written += 10) {  // What is written at once is in one file.
+    for (std::uint64_t written = 0; written < kEntries; written += 10) {  // Each batch goes into one file.
       for (int i = 0; i < 10; ++i) log_->propose(std::make_unique<Entry>(std::string(1'000, 'x')));
       EXPECT_TRUE(wait_for([&] { return log_->status().last_index > written + 10; }));
     }

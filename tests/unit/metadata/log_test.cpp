@@ -17,7 +17,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-/// A member's files, whose next write waits to be told how it ends.
+/// A member's files, whose next write blocks until the test sets its result.
 class HeldDirectory final : public LogDirectory {
  public:
   explicit HeldDirectory(const std::filesystem::path& path) : real_(*open_log_directory(path)) {}

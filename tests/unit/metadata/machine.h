@@ -17,7 +17,7 @@ class Machine {
  public:
   Machine() : applier_(Applier::open(state).value()) {}
 
-  /// What the command answers its proposer.
+  /// Applies the command and returns its result.
   Answer apply(Operation operation);
   template <class T>
   Result<T> apply_for(Operation operation) {
@@ -27,7 +27,7 @@ class Machine {
   }
 
   BucketId make_bucket(const std::string& name) { return apply_for<Bucket>(CreateBucket{name, ""}).value().id; }
-  /// What may have come after this is lost: as the entry of a forced membership says it.
+  /// Applies the epoch bump entry of a forced membership change.
   Result<Outcome> leap(UnixMs now);
   Result<Outcome> leap(const Leap& leap);
   /// The first problem that a check of the whole state finds, or nothing.

@@ -3,7 +3,7 @@
 #include "machine.h"
 #include "rows/keys.h"
 
-/// What is recorded missing of an extent, and what repair takes from it.
+/// Tests how shards are marked missing, and how repair clears the marks.
 namespace firn::metadata {
 namespace {
 
@@ -46,7 +46,7 @@ TEST_F(Marks, OfADriveThatTookThePlaceStayWhenTheRepairOfItsPredecessorIsApplied
   MapRecord map = six_drives(2, 2);
   map.drives[1].uuid.bytes[0] = 77;
   ASSERT_TRUE(machine_.apply(PutClusterMap{map}));
-  miss();  // What the new drive owes.
+  miss();  // The new drive's shard is pending repair.
   EXPECT_EQ(find_good(1).code(), Errc::stale_epoch);
   EXPECT_EQ(below_full_redundancy(), 1u);
   EXPECT_TRUE(find_good(2));

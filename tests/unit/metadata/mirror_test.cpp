@@ -252,7 +252,7 @@ TEST(StateGuardReadBack, SeesTheCopiesOfADriveThatJoinsMeanwhile) {
 
   StateGuard guard(*store, mirror);
   directories[0]->before_digest = [&] {
-    // The maintenance's doing: a drive comes with a copy of before that ends as it should, and is damaged.
+    // As in maintenance: a drive joins with an old copy that has the right tail but is damaged.
     fs::copy_file(folder.path() / "0" / table, folder.path() / "1" / table);
     std::fstream(folder.path() / "1" / table, std::ios::in | std::ios::out | std::ios::binary).write("damaged", 7);
     EXPECT_TRUE(std::async(std::launch::async, [&] { return guard.join(members[1]).has_value(); }).get());
@@ -320,7 +320,7 @@ TEST(Copies, AreGivenUpOnlyWhereAnotherAnswers) {
   };
   std::promise<void> done;
   const auto hangs = [all_done = done.get_future().share()] {
-    all_done.wait_for(std::chrono::minutes(1));  // For whoever waits for it all the same.
+    all_done.wait_for(std::chrono::minutes(1));  // Bounded, in case the caller does wait.
     return Result<>();
   };
   const auto fails = [] { return Result<>(error(Errc::io_error, "broken")); };
@@ -383,7 +383,7 @@ class WaitlessReader : public testing::Test {
     EXPECT_TRUE(store->commit(changes));
     EXPECT_TRUE(store->flush());
   }
-  /// What it says, or "waits".
+  /// The result of the read, or "waits".
   std::string read(Wait wait) const {
     const RocksReader reader(*store, wait);
     std::string value;

@@ -16,13 +16,13 @@
 namespace firn::metadata {
 namespace {
 
-/// What to do, in numbers: they are looked up in what exists when the step runs, so any subset of steps makes sense.
+/// An action as numbers, which are resolved against the state when the step runs. Any subset of steps is thus valid.
 struct Step {
   unsigned kind = 0;
   unsigned a = 0, b = 0, c = 0, d = 0;
 };
 constexpr unsigned kKinds = 20;
-constexpr std::size_t kSteps = 400;  // Of one seed.
+constexpr std::size_t kSteps = 400;  // Per seed.
 constexpr std::uint64_t kSeedsInTests = 60;
 
 class Run {
@@ -364,7 +364,7 @@ class Run {
   unsigned next_upload_ = 0;
 };
 
-/// What differs first, and the number of steps until then.
+/// The first difference, and the number of steps until then.
 std::pair<std::string, std::size_t> run(const std::vector<Step>& steps) {
   Run run;
   for (std::size_t i = 0; i < steps.size(); ++i) {

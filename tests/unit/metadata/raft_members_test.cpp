@@ -20,7 +20,7 @@ std::string hung_folder;  ///< Syncs of files below it don't return. Empty: none
 
 }  // namespace
 
-/// In place of the C library's, for all that is in this process. Nothing here loses power, and no drive is to be slow.
+/// Overrides the C library's function for the whole process. These tests need fast drives, and simulate no power loss.
 extern "C" int fdatasync(int file) {
   std::error_code gone;
   const std::string path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), gone);

@@ -87,7 +87,7 @@ TEST(ReadBarriers, ShareAQuestionAndWaitForTheStateToGetThere) {
   int reached = 0;
   const auto count = [&](const Result<>& result) { reached += result ? 1 : 0; };
   barriers.add(count);
-  barriers.add(count);  // Comes after the question: its answer says nothing about this one.
+  barriers.add(count);  // Arrives after the request, whose response does not cover it.
   EXPECT_EQ(asked, (std::vector<std::uint64_t>{1}));
   barriers.answered(1, 7);
   EXPECT_EQ(asked, (std::vector<std::uint64_t>{1, 2}));
@@ -126,7 +126,7 @@ TEST(RaftLog, SaysWhyItCantBeOpened) {
   EXPECT_NE(log.error().detail.find("no copy of the log can be read"), std::string::npos) << log.error().detail;
 }
 
-/// A log of one member, and a state that takes nothing until it is told to.
+/// A single-member log, and a state that applies nothing until the test allows it.
 class LaggingState : public testing::Test {
  protected:
   static constexpr std::uint64_t kBegun = 1;  // The entry that its cluster begins after.
@@ -281,12 +281,12 @@ TEST_F(LaggingState, HasFewEntriesWaitInMemoryAndGetsTheRestFromTheLog) {
   wait_for([&] { return taken() == kEntries; });
   const std::lock_guard lock(mutex_);
   EXPECT_EQ(taken_, written);
-  // Each was committed by itself, and those that waited in memory come so. The others come together.
+  // Entries were committed singly. Those queued in memory arrive singly, and the others in batches.
   EXPECT_LT(calls_, kEntries / 2);
 }
 
-// Raft reads all that it takes for unapplied into memory, and does not stand while a change of members is among it. So
-// one that stands has not looked at what the state lacks.
+// Raft loads all entries that it considers unapplied, and does not campaign if they include a membership change. An
+// election therefore shows that it did not scan the state's backlog.
 TEST_F(LaggingState, IsNotLookedThroughBeforeAnElection) {
   restart_after_a_change_of_members(2ms);
   wait_for([&] { return status().leads; });

@@ -5,7 +5,7 @@
 
 #include "machine.h"
 
-/// What is read one by one, and what of it was read ahead.
+/// Tests which of the rows that apply reads were prefetched.
 namespace firn::metadata {
 namespace {
 
@@ -29,7 +29,7 @@ class NotedReader : public Reader {
   std::set<Place>& places_;
 };
 
-/// Reads ahead what it is told, and notes that apart.
+/// Runs prefetches, and records their reads separately.
 class NotedState final : public NotedReader {
  public:
   explicit NotedState(const Reader& state) : NotedReader(state, one_by_one) {}
@@ -37,7 +37,7 @@ class NotedState final : public NotedReader {
     const NotedReader reader(state_, ahead);
     for (const Read& read : reads) read(reader);
   }
-  /// Of rows that lie all over the state.
+  /// Counts the scattered rows that were not prefetched.
   std::size_t not_ahead(std::set<Family> families) const {
     return static_cast<std::size_t>(std::ranges::count_if(
         one_by_one, [&](const Place& place) { return families.contains(place.first) && !ahead.contains(place); }));

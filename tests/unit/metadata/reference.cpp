@@ -307,7 +307,7 @@ Reference::Refusal Reference::decide(const PutClusterMap& put) {
     const auto old = std::ranges::find(before.sets, set.id, &SetRecord::id);
     for (std::size_t i = 0; old != before.sets.end() && i < now.size(); ++i) {
       if (uuids(before, *old)[i] == now[i]) continue;
-      // A drive that comes back may have been told to remove what it held.
+      // A drive that gets its slot back may have deleted its shards.
       for (auto& [key, members] : history) {
         if (key.first == set.id && members[i] == now[i]) members[i] = {};
       }

@@ -10,8 +10,7 @@
 
 namespace firn::metadata {
 
-/// The rules of apply told once more, as plainly as can be: nested maps, everything counted anew when asked. What the
-/// random test compares apply with.
+/// A reference model of apply for the random test. It uses nested maps, and recomputes every count on demand.
 class Reference {
  public:
   struct Object_ {
@@ -45,7 +44,7 @@ class Reference {
   std::vector<ExtentId> extents;  ///< Every one that was ever named.
   std::uint64_t next_lease = 1;
   std::uint64_t next_bucket = 1;
-  std::vector<Refusal> deletions;  ///< Of the last delete_objects.
+  std::vector<Refusal> deletions;  ///< The results of the last delete_objects.
 
   bool held(const ExtentId& extent) const;
   bool needed(const ExtentId& extent) const;

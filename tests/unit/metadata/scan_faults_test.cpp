@@ -234,7 +234,7 @@ Result<std::string> extent_ids(const Result<Extents>& extents) {
   return text;
 }
 
-/// What the orphan sweep asks before it deletes shards.
+/// The query that the orphan sweep makes before it deletes shards.
 Result<std::string> needed(const LeveledState& test, const Reader& state) {
   std::vector<ExtentId> asked;
   for (std::uint64_t counter = 1; counter < test.extents + 20; counter += 3) asked.push_back({test.lease, counter});
@@ -361,7 +361,7 @@ TEST_F(LeveledState, BackupFailsWhenItFindsFewerObjectsThanTheUsageCounter) {
   ASSERT_EQ(machine.state.rows(Family::current).erase(keys::object(bucket, key(1))), 1U);
   EXPECT_EQ(backup(*this, machine.state).code(), Errc::corrupt);
 
-  // What it found can be restored, which corrects the counter.
+  // The incomplete backup can be restored, which corrects the counter.
   const auto restored = *RocksStore::open({.directory = folder.path() / "restored"}, {});
   ASSERT_TRUE(read_backup(*restored, folder.path() / "backup.incomplete", {}, machine.now_ms));
   const RocksReader reader(*restored, Wait::allowed);

@@ -20,7 +20,7 @@
 
 namespace firn::metadata {
 
-/// Carries messages between nodes of one process, and loses, delays and cuts off as it is told.
+/// Carries messages between nodes of one process, with configurable loss, delay and partitions.
 class TestNetwork {
  public:
   explicit TestNetwork(std::uint64_t seed);
@@ -31,14 +31,14 @@ class TestNetwork {
   void cut(NodeId a, NodeId b);
   void cut_off(NodeId node, std::size_t nodes);
   void heal();
-  /// Of each thousand messages so many are lost; others are late by up to `delay`.
+  /// Drops `lost_of_thousand` of every 1,000 messages, and delays the others by up to `delay`.
   void disturb(unsigned lost_of_thousand, std::chrono::milliseconds delay);
   /// While they are held, snapshots are asked for, and no byte of them comes.
   void hold_snapshots(bool held) { snapshots_held_ = held; }
   /// While they are held, what the node proposes to a leader gets no further.
   void hold_proposals(NodeId from, bool held);
   bool holds_proposals();
-  /// What was held arrives now, before this returns.
+  /// Delivers the held proposals before returning.
   void release_proposals();
   /// How many messages the node has sent.
   std::uint64_t sent_by(NodeId node);
@@ -96,7 +96,7 @@ class TestCluster {
   /// Begins the cluster with the first `voters` nodes.
   void begin(std::size_t voters);
   Result<> start(std::uint32_t node);
-  /// Starts it on empty drives, and lets it ask to be let in.
+  /// Starts the node on empty drives, and has it ask to join.
   Result<> join(std::uint32_t node);
   void stop(std::uint32_t node) { nodes_.at(node).reset(); }
   void wipe(std::uint32_t node);
@@ -113,7 +113,7 @@ class TestCluster {
   }
   /// Looks every few milliseconds; false after a minute and a half.
   bool wait_until(const std::function<bool()>& holds);
-  /// A node that leads, with most others in reach; 0 when none does in time.
+  /// A leader that reaches a majority. 0 if there is none in time.
   std::uint32_t leader();
   /// Asks until it is done: Raft forgets the wish after an election's time, which a busy machine may need.
   Result<> hand_over(NodeId from, NodeId to);

@@ -42,7 +42,7 @@ class ChangeoverOfAMachine : public ::testing::Test {
   }
   State state() const { return Changeover(drives_).state(); }
 
-  /// What stands after the process was ended before its step `count`; false when it ended by itself.
+  /// Simulates a crash before step `count`. False if the work finished first.
   bool cut_short(int count, const std::function<Result<>(Changeover&)>& work) {
     struct Killed {};
     Changeover changeover(drives_, [&count] {
@@ -101,7 +101,7 @@ TEST_F(ChangeoverOfAMachine, IsTakenBackWhereverThatWasCutShort) {
     prepare();
     EXPECT_FALSE(cut_short(-1, finish));
     cut = cut_short(step, take_back);
-    // Whoever sees no mark starts as the single machine.
+    // Without a mark, the server starts as standalone.
     if (state() == State::none) {
       EXPECT_TRUE(all_are("single")) << "after step " << step;
     } else {
@@ -155,7 +155,7 @@ TEST_F(ChangeoverOfAMachine, IsKnownToAllDrivesBeforeTheFirstExchange) {
     prepare();
     ASSERT_TRUE(cut_short(step, finish));
     exchanged = read(drives_[0] / "meta") != "single";
-    // The first drive is away at the next start: the others must not go on as the single machine.
+    // The first drive is absent at the next start. The others must not start as standalone.
     if (exchanged) {
       EXPECT_EQ(Changeover({drives_[1], drives_[2]}).state(), State::decided);
     }

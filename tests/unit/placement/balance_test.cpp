@@ -195,7 +195,7 @@ TEST(Balance, EveryClusterEndsEvenHoweverItGrowsAndShrinks) {
   }
 }
 
-/// Zones are told of a cluster whose sets were placed without.
+/// Adds zones to a cluster whose sets were placed without them.
 void expect_spread_over_zones(std::uint64_t seed) {
   auto [drives, sets, left] = random_change(seed);
   std::mt19937_64 random(seed);

@@ -200,7 +200,7 @@ TEST(ClusterMapChange, GoesOnBearingTheLossOfANodeWhenAZoneIsAway) {
   for (const auto& set : back.sets) EXPECT_NE(set.open, set.stopgap);
 }
 
-/// Six nodes in pairs, with the sets that were formed when the third was away, spread over all since.
+/// Six nodes in pairs. The temporary sets from an outage of node 3 have since been spread over all nodes.
 metadata::MapRecord after_a_need() {
   const auto map = with_node(without_node(in_pairs(fresh(6, 2)), 3), 3);
   const auto third = drives_of_node(map, NodeId{3});
@@ -252,7 +252,7 @@ TEST(ClusterMapChange, GivesPlacesBackToANodeThatReturns) {
 
 TEST(ClusterMapChange, FormsSetsWhereThoseOfANeedBeforeLieOnNodesThatAreAway) {
   const auto back = with_node(without_node(after_a_need(), 5), 5);
-  // What moves from node 6 to node 5 can't go elsewhere.
+  // Shards that are moving from node 6 to node 5 cannot be redirected.
   const auto zone_away = without_node(without_node(back, 5), 6);
   EXPECT_GT(zone_away.sets.size(), back.sets.size());
   EXPECT_GE(open_sets(zone_away).sets, 8u);
@@ -342,7 +342,7 @@ TEST(ClusterMapChange, ProvidesNoSetsWhereThereAreEnoughOrCanBeNone) {
   EXPECT_FALSE(provided(fresh(3, 4), {2})) << "two nodes don't bear the loss of one";
 }
 
-/// Of those without the node, how many have no more than two shards in one zone.
+/// Counts the sets that avoid the node and have at most two shards per zone.
 std::ptrdiff_t bear_the_loss_of_a_zone(const metadata::MapRecord& record, std::uint32_t without) {
   const auto unreached = drives_of_node(record, NodeId{without});
   const auto map = to_cluster_map(record);

@@ -37,7 +37,7 @@ std::string endpoint_of(const AccessFlags& flags, std::map<std::string, std::str
   return endpoint ? endpoint->url() : endpoint.error().message;
 }
 
-/// "user:password", or what is said when there is none.
+/// "user:password", or the error message.
 std::string credential_of(const AccessFlags& flags, std::map<std::string, std::string> variables) {
   const auto seen = environment(std::move(variables));
   const auto server = server_config(flags, seen);

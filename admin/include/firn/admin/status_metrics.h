@@ -15,7 +15,7 @@
 
 namespace firn::server {
 
-/// What this node knows at one moment without asking anybody: the part of `firn status` that people are woken by.
+/// This node's local status at one moment: the part of `firn status` that alerts are based on.
 struct StatusReading {
   struct Drive {
     DriveIndex index;
@@ -35,10 +35,10 @@ struct StatusReading {
     std::int64_t clocks_apart_seconds = 0;  ///< This node's and that of another, at most.
   };
   bool write_quorum = false;
-  std::int64_t drives_in = 0, drives_out = 0;  ///< Of the whole cluster.
+  std::int64_t drives_in = 0, drives_out = 0;  ///< Cluster-wide.
   std::vector<Drive> drives;                   ///< This node's.
   objects::Repair::Progress repair;
-  std::vector<Group> groups;   ///< Of metadata.
+  std::vector<Group> groups;   ///< The metadata groups.
   std::optional<Nodes> nodes;  ///< Not on one machine by itself.
 };
 

@@ -18,11 +18,10 @@ namespace firn::server {
 
 class RolloutGate;
 
-/// Looks at the node every few seconds, so that whoever reads the metrics gets numbers that are there and waits for
-/// nothing.
+/// Polls the node every few seconds, so that a metrics scrape gets cached values and never waits.
 ///
-/// Threads: `start` from the main thread, all else on io thread 0. What a drive or the metadata has to be asked for is
-/// not waited for: one that hangs keeps nothing else from being told, and is not asked again meanwhile.
+/// Threads: `start` from the main thread, all else on io thread 0. Queries to drives and metadata are not awaited. A
+/// hung query delays no other value, and is not repeated while it is pending.
 class StatusWatch {
  public:
   StatusWatch(Node& node, MetricRegistry& registry);
@@ -64,7 +63,7 @@ class StatusWatch {
   boost::asio::steady_timer pause_;
   ClusterSummary summary_;
   std::optional<std::set<DriveIndex>> healing_;  // Drives that wait for repair.
-  std::set<const volume::DriveService*> asked_;  // Those that have not answered yet.
+  std::set<const volume::DriveService*> asked_;  // Drives with a pending query.
   bool counting_ = false;                        // Metadata has not.
   bool reading_usage_ = false;
   bool reading_file_systems_ = false;

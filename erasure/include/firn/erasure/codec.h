@@ -43,9 +43,9 @@ class Codec {
 
   /// Up to so many neighbours go to the parity in one pass over it, which costs more to read and write than the data.
   static constexpr std::size_t kGroupMax = 4;
-  /// Sets the parity to what data shards 0, 1 ... make of it, all of one length,
+  /// Sets the parity from data shards 0, 1, ..., which all have the same length.
   void begin_group(std::span<const ByteView> data, std::span<const MutableBytes> parity) const;
-  /// or adds data shards `first`, `first` + 1 ...
+  /// Adds data shards `first`, `first` + 1, ... to the parity.
   void accumulate_group(std::uint8_t first, std::span<const ByteView> data, std::span<const MutableBytes> parity) const;
 
   /// Computes the shards of `wanted` from exactly those of `present` (at least k; the first k are used). `shards[i]`

@@ -122,7 +122,7 @@ struct Output::State {
   Limits limits;
   parquet::SchemaDescriptor schema;
   WriteOptions options;
-  std::vector<Summary> summaries;  ///< Of each leaf in the written row groups.
+  std::vector<Summary> summaries;  ///< One per leaf in the written row groups.
 
   // Set by `open`.
   std::shared_ptr<parquet::WriterProperties> properties;

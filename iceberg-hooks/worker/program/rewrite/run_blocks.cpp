@@ -19,7 +19,7 @@ struct ArrayHeader {
 
   std::uint64_t base = 0;  ///< The lowest number, or the size of the compressed bytes.
   std::uint32_t size_bytes = 0;
-  std::uint32_t bits = 0;  ///< Of each number's distance from `base`, or kCompressed.
+  std::uint32_t bits = 0;  ///< The width of each number's offset from `base`, or kCompressed.
 };
 
 template <class T>

@@ -159,7 +159,7 @@ class Node {
   struct ForcedMembership {
     struct Group {
       std::vector<NodeId> voters;   ///< Before the change.
-      std::uint64_t committed = 0;  ///< Entries up to it the node knew to be acknowledged,
+      std::uint64_t committed = 0;  ///< The last entry that the node knew to be committed.
       std::uint64_t last = 0;       ///< The last log entry. All entries up to it are kept.
     };
     NodeId node;

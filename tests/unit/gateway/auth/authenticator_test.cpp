@@ -111,7 +111,7 @@ TEST_F(Authentication, GivesTheSeedOfThePublishedStreamingPut) {
   EXPECT_EQ(authenticated->chunk_seed->scope, kScope);
 }
 
-// What any change to a signed request comes to.
+// Tests the effect of each modification of a signed request.
 
 TEST_F(Authentication, RefusesASignatureThatIsNotTheRequests) {
   const std::vector<std::pair<const char*, std::function<void(ClientRequest&)>>> changes = {

@@ -37,7 +37,7 @@ void sign_query(ClientRequest& request, std::string_view signed_headers, std::st
 /// The usual presigned query, without the signature.
 std::string presigned_query(std::string_view expires, std::string_view signed_headers = "host");
 
-/// What the authenticator says of it at a given moment.
+/// Authenticates the request at the time `now`.
 Result<Authenticated> authenticate(const SignatureAuthenticator& authenticator, const ClientRequest& request,
                                    UnixMs now = kThen);
 

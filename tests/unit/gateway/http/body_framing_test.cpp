@@ -11,7 +11,7 @@ namespace firn::gateway {
 namespace {
 namespace body_framing_test {
 
-/// The payload, or nothing when the framing was refused or did not end. What follows the end is left in `rest`.
+/// The payload, or nothing if the framing is invalid or incomplete. `rest` receives the bytes after the end.
 std::optional<std::string> decode(std::string_view body, std::size_t piece_bytes, std::string* rest = nullptr) {
   BodyFraming framing = BodyFraming::chunked();
   std::string payload;

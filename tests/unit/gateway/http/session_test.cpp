@@ -28,7 +28,7 @@ class SessionTest : public testing::Test {
     EXPECT_TRUE(answer) << "the connection ended";
     return answer ? *answer : Answer{};
   }
-  /// What a request of its own connection comes to, and whether the connection ends after it.
+  /// Sends a request on a new connection. Returns the status, and whether the connection then closed.
   std::pair<int, bool> outcome_of(std::string_view request) {
     Client client(server_.port());
     client.send(request);
@@ -175,8 +175,8 @@ TEST_F(SessionTest, SaysContinueWhenTheHandlerReadsAndNotBefore) {
   EXPECT_EQ(client_.receive()->status, 100);
   ASSERT_TRUE(client_.send("hello"));
   EXPECT_EQ(client_.receive()->body, "hello");
-  // Refused before anything is read: the final answer comes at once, and the connection ends since nobody can tell
-  // whether the body will follow.
+  // Rejected before the body is read. The final response is immediate, and the connection closes because the body may
+  // or may not follow.
   request.headers.clear();
   request.with("Expect", "100-continue").with("x-amz-meta-a", "1");
   std::string head = request_head(request, "UNSIGNED-PAYLOAD", 5);

@@ -15,7 +15,7 @@ struct Answer {
   std::string header(std::string_view name) const;  ///< Empty if absent.
 };
 
-/// A client that sends exactly the bytes it is told to, over a blocking loopback socket.
+/// A client that sends exact bytes over a blocking loopback socket.
 class Client {
  public:
   explicit Client(std::uint16_t port);

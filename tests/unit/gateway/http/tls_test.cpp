@@ -56,8 +56,8 @@ class TlsClient final : public Client {
  public:
   explicit TlsClient(std::uint16_t port, int version_max = TLS1_3_VERSION)
       : Client(port), context_(SSL_CTX_new(TLS_client_method())) {
-    std::signal(SIGPIPE, SIG_IGN);            // What OpenSSL's own writes raise once the server has gone.
-    SSL_CTX_set_security_level(context_, 0);  // Or OpenSSL itself would refuse to offer what the server must refuse.
+    std::signal(SIGPIPE, SIG_IGN);            // OpenSSL's writes raise it once the server has closed.
+    SSL_CTX_set_security_level(context_, 0);  // Otherwise OpenSSL would not offer what the server must reject.
     SSL_CTX_set_min_proto_version(context_, TLS1_VERSION);
     SSL_CTX_set_max_proto_version(context_, version_max);
     ssl_ = SSL_new(context_);
@@ -202,7 +202,7 @@ TEST_F(TlsTest, KeepsTheOldCertificateWhileTheNewFilesAreOfNoUse) {
   EXPECT_EQ(TlsClient(server_->port()).serial(), 4);
 }
 
-/// What connecting has the server log.
+/// The server's log output for one connection.
 std::string logged_at_connection(std::uint16_t port) {
   testing::internal::CaptureStderr();
   EXPECT_TRUE(TlsClient(port).connected());

@@ -20,9 +20,9 @@ class FakeMetadata : public metadata::Client {
  public:
   /// Called before each write is applied: lets a test change the world between a gateway's read and its write.
   std::function<void()> before_write;
-  std::optional<Errc> write_failure;      ///< Of the next put_object or put_part.
+  std::optional<Errc> write_failure;      ///< Fails the next put_object or put_part.
   std::size_t finds = 0;                  ///< find_object calls.
-  std::size_t finds_without_barrier = 0;  ///< Those that a token covered.
+  std::size_t finds_without_barrier = 0;  ///< Lookups that a token covered.
   std::size_t version_finds = 0;          ///< FindVersion queries. They count in `finds` too.
   std::size_t typed_reads = 0;
   std::vector<metadata::DeleteObject> deletes;  ///< All that were applied.

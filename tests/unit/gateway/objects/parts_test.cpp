@@ -92,7 +92,7 @@ TEST_F(StoreParts, TellsRangesApartByTheirTags) {
 TEST_F(StoreParts, AreWrittenAnewBeforeCopiesOfCopiesGrowWithoutEnd) {
   constexpr std::size_t kPieces = 64;
   constexpr std::size_t kPieceBytes = (5U << 20) / kPieces;  // Together the least that a part may have.
-  constexpr std::size_t kSlicesMax = 2 * 100;                // Of two parts.
+  constexpr std::size_t kSlicesMax = 2 * 100;                // For two parts.
   std::string text = text_of(kPieces * kPieceBytes);
   ASSERT_TRUE(put("source", text));
   metadata::PutObject pieces{.bucket = bucket, .key = "k", .size_bytes = text.size(), .etag = object("source").etag};

@@ -1,4 +1,4 @@
-// docs/s3-compatibility.md says what the operation table and the lists of the conformance run say.
+// Checks that docs/s3-compatibility.md matches the operation table and the conformance lists.
 #include <gtest/gtest.h>
 
 #include <array>

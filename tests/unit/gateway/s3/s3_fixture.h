@@ -34,7 +34,7 @@ struct Answer {
   std::string header(std::string_view name) const;
   /// The text of the first element of that name, as it stands in the document; empty if there is none.
   std::string element(std::string_view name) const;
-  /// Of every element of that name.
+  /// The text of every element with that name.
   std::vector<std::string> elements(std::string_view name) const;
   std::string code() const { return element("Code"); }
 };
@@ -67,10 +67,10 @@ struct S3Fixture : ::testing::Test {
                                                                       .canonical_id = "0123owner"});
   std::string region = "us-east-1";
   UnixMs received_ms = metadata.now_ms + 3'600'000;  ///< Later than the writes of any test.
-  Headers trailers;                                  ///< Of the next request: announced and sent.
-  bool send_length = true;                           ///< Of the next request.
-  std::optional<std::uint64_t> stated_length;        ///< Of the next request, when it isn't the body's.
-  std::string signed_sha256;                         ///< Of the next request, raw.
+  Headers trailers;                                  ///< Announced and sent with the next request.
+  bool send_length = true;                           ///< For the next request.
+  std::optional<std::uint64_t> stated_length;        ///< Overrides the body's length in the next request.
+  std::string signed_sha256;                         ///< The raw hash for the next request.
 
   S3Fixture();
 

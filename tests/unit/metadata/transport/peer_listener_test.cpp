@@ -1,4 +1,4 @@
-// Who connects to the metadata port and has no cluster key.
+// Tests connections to the metadata port without the cluster key.
 
 #include "transport/peer_listener.h"
 
@@ -69,7 +69,7 @@ TEST(Strangers, AreCutInTimeAndPeersAreNot) {
   TransportNode one(options);
   TransportNode two(options_of(2));
   two.know(one, kOne);
-  // Until then it is a stranger as well, and may be cut.
+  // Until then it is unauthenticated too, and may be disconnected.
   ASSERT_TRUE(eventually([&] { return two.hello(kOne, "a proof").has_value(); }));
   two.transport().send(kOne, "before");
   ASSERT_TRUE(eventually([&] { return one.listener().messages(kTwo).size() == 1; }));

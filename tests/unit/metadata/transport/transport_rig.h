@@ -42,7 +42,7 @@ class MemorySink final : public SnapshotSink {
   std::uint64_t taken_ = 0;
 };
 
-/// A node behind a transport that remembers what it is told.
+/// An endpoint that records the transport's calls.
 class Listener final : public RaftEndpoint {
  public:
   void receive(NodeId from, std::string message) override;

@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kMiB = 1U << 20;
 constexpr std::uint64_t kRecordBytes = kMiB + kPageBytes;
 
-/// What writers hold in payload memory, as far as it can be seen from outside.
+/// The writers' payload memory, as far as it is observable.
 struct Observed {
   std::atomic<std::int64_t> bytes{0};
   std::atomic<std::int64_t> most{0};

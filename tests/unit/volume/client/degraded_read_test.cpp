@@ -128,7 +128,7 @@ Task<> read_first(FakeCluster& cluster, ExtentPart part) {
   co_return Unit{};
 }
 
-/// Whoever has had bytes has promised all of them by then.
+/// A caller that has received any bytes has already promised its client all of them.
 TEST(DegradedRead, FailsBeforeTheFirstByteWhenTheFirstMebibyteIsNotAllThere) {
   for (const std::size_t length : {std::size_t{30'000}, std::size_t{300'000}, kMiB}) {
     FakeCluster cluster;

@@ -118,7 +118,7 @@ TEST(ExtentRead, GoesOnInSmallPiecesWhileOthersHoldTheBudget) {
   ASSERT_TRUE(written);
   auto stalled = cluster.run(stalled_readers(cluster.client(), whole(*written), kStalled));
   ASSERT_TRUE(stalled);
-  // Each has let go of its first run. Header pages come on top of what was asked for.
+  // Each reader has released its first run. Header pages add to the requested bytes.
   EXPECT_LE(total_bytes_read(cluster), 2 * kBudget + 2 * kStalled * (kSmallPiece + kPageBytes));
 
   const ByteRange range{kMiB - 5'000, 5 * kMiB};

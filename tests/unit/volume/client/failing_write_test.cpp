@@ -156,7 +156,7 @@ TEST_P(FailingWrite, FollowsAnEpochThatRisesTwice) {
   FakeCluster cluster({.options = {.fence_wait = std::chrono::seconds(60)}});
   static constexpr SetEpoch kLast{3};
   cluster.raise_epoch_on_drives(kLast);
-  // The client is told of the next epoch once it tries under the one before.
+  // The client receives the next epoch once it appends with the previous one.
   cluster.drive(0).on_append_bytes = [&cluster](std::int64_t bytes) {
     ClusterMap map = cluster.map();
     if (bytes < 0 || map.sets[kSet].epoch == kLast) return;
@@ -402,7 +402,7 @@ Task<WrittenExtent> reopen_before_the_sync(FakeCluster& cluster, std::shared_ptr
   const std::size_t length = 2 * kMiB;
   CO_TRY_LET(const auto writer, cluster.client().write(extent_id(1), length, kBucket));
   CO_TRY(co_await fill(*writer, length));
-  // What the old service had not flushed may be lost, and it says so.
+  // The old service may have lost unflushed writes, so its sync fails.
   cluster.client().connect(reopened->index(), reopened);
   cluster.drive(reopened->index().value).fail_syncs(Errc::drive_out);
   co_return co_await writer->finish();

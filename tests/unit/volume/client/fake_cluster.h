@@ -26,7 +26,7 @@ class FakeCluster {
     erasure::Shape shape = kFourPlusTwo;
     std::size_t io_threads = 1;
     Client::Options options{};
-    /// Like the map keeper: a drive that is told to have failed is fenced in a new map.
+    /// Like MapKeeper, marks a reported drive out in a new map.
     bool fence_failed_drives = true;
   };
 

@@ -13,8 +13,8 @@
 
 namespace firn::volume::testing {
 
-/// A drive in memory that behaves like one: it refuses old epochs, seals headers, keeps what was synced apart from what
-/// was only written, and fails, hangs or lies on demand.
+/// An in-memory drive. It rejects old epochs, seals headers, tracks synced and unsynced writes, and fails, hangs or
+/// lies on demand.
 ///
 /// Threads: callable from any io thread.
 class FakeDrive : public DriveService {
@@ -31,7 +31,7 @@ class FakeDrive : public DriveService {
   Task<> raise_epoch(SetId set, SetEpoch epoch) override;
   Task<DriveUsage> usage() override;
 
-  /// What the drive answers from now on; nothing: it works. `after` appends still succeed.
+  /// Sets the drive's error, or clears it. The next `after` appends still succeed.
   void fail_appends(std::optional<Errc> code, int after = 0);
   void fail_syncs(std::optional<Errc> code);
   void fail_reads(std::optional<Errc> code);

@@ -78,7 +78,7 @@ TEST(Repair, ReplacesAShardThatPassesItsChecksumsButDoesNotFit) {
 TEST(Repair, SyncsWhatItFindsGood) {
   for (const std::size_t length : kLengths) {
     FakeCluster cluster;
-    // Written and then broken off: no drive was synced.
+    // An interrupted write: no drive was synced.
     for (std::size_t i = 0; i < 6; ++i) cluster.drive(i).fail_syncs(Errc::cancelled);
     const auto bytes = some_bytes(length, length);
     EXPECT_FALSE(cluster.put(extent_id(1), bytes));
@@ -157,7 +157,7 @@ TEST(Repair, FindsWhatAnotherDriveOwnsToday) {
   EXPECT_EQ(replacement->keys().size(), 1U);
 }
 
-/// Three were away for so long that others got what they held, and come back before all of that was rebuilt.
+/// Three drives were declared lost, and return before all their shards are rebuilt.
 TEST(Repair, FindsShardsOnDrivesThatHaveThemNoLonger) {
   for (const std::size_t length : {kMiB, 5 * kMiB + 70'001}) {
     Fixture f(length);

@@ -75,7 +75,7 @@ TEST_P(ASlowDrive, IsAskedNowAndThenAndNobodyWaitsForIt) {
   const auto written = cluster.put(extent_id(1), bytes);
   ASSERT_TRUE(written);
   if (GetParam()) cluster.set_state(2, DriveState::out);
-  // Two reads that take longer than anybody's patience: after these it is known for slow.
+  // After two overdue reads, the drive counts as slow.
   slow.hang_reads();
   for (int i = 0; i < 4; ++i) ASSERT_EQ(*cluster.get(*written), bytes);
   slow.release_reads();

@@ -58,7 +58,7 @@ TEST(BusyDrive, IsGivenNoMoreThanItsBoundAndKeepsNoOtherWaiting) {
   EXPECT_TRUE(rig.run(beside->append(test_append(key_of(100), kSmall, memory))));
   EXPECT_TRUE(rig.run(beside->read(key_of(100), {0, kSmall})));
   rig.held().hold(false);
-  // Those that were refused have been asked again.
+  // The rejected appends were retried.
   EXPECT_EQ(appends.codes(), std::vector<std::optional<Errc>>(kRecords));
   EXPECT_EQ(rig.held().waiting_max(), 2U);
   for (std::uint64_t i = 0; i < kRecords; ++i) EXPECT_TRUE(rig.check(key_of(i), kChunkBytesMax)) << i;
@@ -66,7 +66,7 @@ TEST(BusyDrive, IsGivenNoMoreThanItsBoundAndKeepsNoOtherWaiting) {
 
 TEST(BusyDrive, ThatHangsKeepsNoOtherWaitingWhenItsRequestsAreGivenUp) {
   auto options = two_at_a_time();
-  options.client.answer_timeout = milliseconds(3000);  // What goes to the other drive has to come in time.
+  options.client.answer_timeout = milliseconds(3000);  // Requests to the other drive must not time out.
   RemoteRig rig(options);
   const auto drive = rig.drive();
   const auto beside = rig.drive_beside();
@@ -121,7 +121,7 @@ TEST(ShardServer, ListensToNoPeerThatDoesNotTakeItsAnswers) {
   options.client_threads = 1;
   options.client.drive_bytes_max = options.server.drive_bytes_max = kPlenty;
   options.server.answer_bytes_max = 1 << 20;
-  options.client.silence_max = std::chrono::minutes(1);  // What is frozen is silent.
+  options.client.silence_max = std::chrono::minutes(1);  // A frozen connection is silent.
   RemoteRig rig(options);
   const auto drive = rig.drive();
   ASSERT_TRUE(rig.append(key_of(1), kChunkBytesMax));

@@ -116,7 +116,7 @@ TEST(RemotePeer, ThatFallsSilentIsTakenForLost) {
   const auto drive = rig.drive();
   ASSERT_TRUE(rig.append(key_of(1), kSmall));
   rig.relay().freeze();
-  // Over either connection: the watching one, and one that is heard only when it is asked something.
+  // Over both connections: the watching one, and one with traffic only for requests.
   EXPECT_EQ(rig.run(drive->read(key_of(1), {0, kSmall}), 0).code(), Errc::drive_unreachable);
   EXPECT_EQ(rig.run(drive->read(key_of(1), {0, kSmall}), 1).code(), Errc::drive_unreachable);
   EXPECT_TRUE(rig.eventually([&] { return !rig.is_reachable(); }));
@@ -126,7 +126,7 @@ TEST(RemotePeer, ThatFallsSilentIsTakenForLost) {
   EXPECT_TRUE(rig.eventually([&] { return !rig.client().status().at(0).gone; }));
 }
 
-/// A port that is taken, so that nobody else comes to listen there, and refuses whoever connects.
+/// A port that is bound, so that nothing else can listen on it, and that refuses connections.
 class DeafPort {
  public:
   std::uint16_t port() const { return socket_.local_endpoint().port(); }
@@ -200,7 +200,7 @@ TEST(RemotePeer, ThatNeverAnswersOneRequestFailsThatOneAlone) {
   EXPECT_EQ(rig.run(drive->append(test_append(key_of(1), kSmall, memory))).code(), Errc::drive_unreachable);
   EXPECT_TRUE(rig.is_reachable());
   rig.held().hold(false);
-  // Its answer comes in the end, and is nobody else's.
+  // The late response arrives, and is not matched to another call.
   ASSERT_TRUE(rig.eventually([&] { return bool(rig.check(key_of(1), kSmall)); }));
   std::optional<Errc> answer;
   ASSERT_TRUE(rig.eventually([&] {
@@ -291,7 +291,7 @@ class Stranger {
   boost::asio::ip::tcp::socket socket_;
 };
 
-/// What the server answers to a version that it does not speak.
+/// The server's response to an unsupported version.
 std::string answer_to_unknown_version(Stranger& stranger) {
   wire::HelloBody hello = wire::make_hello(RemoteRig::defaults().client.identity, NodeId{2}, 0);
   hello.version_min = hello.version_max = wire::kProtocolVersion + 1;

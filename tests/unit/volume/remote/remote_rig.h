@@ -32,7 +32,7 @@ class Relay {
   /// Nothing passes any more, and nothing is refused: a frozen machine, a lost cable.
   void freeze();
   void thaw();
-  /// What the server says does not pass any more, until `thaw`.
+  /// Blocks the server's responses until `thaw`.
   void freeze_answers();
   /// Each 16 KiB take so long from now on, either way.
   void delay(std::chrono::milliseconds delay) { delay_ms_ = delay.count(); }
@@ -119,11 +119,11 @@ class RemoteRig {
   RemoteDrives& client() { return *client_; }
   Relay& relay() { return *relay_; }
 
-  /// The drive as it was told last. Waits for it.
+  /// Waits for a drive to be reported, and returns the latest.
   std::shared_ptr<DriveService> drive();
   /// Another one of the same node, which is never held.
   std::shared_ptr<DriveService> drive_beside();
-  /// How often a drive was told of.
+  /// How often a drive was reported.
   std::size_t openings();
   bool is_reachable();
   /// False when it never came, after a bound no healthy run reaches.

@@ -13,7 +13,7 @@
 namespace firn::volume {
 namespace {
 
-/// What the client of one drive may expect.
+/// The records that a drive's client may expect to find.
 class Ledger {
  public:
   void appended(std::uint64_t counter, std::uint32_t stored_bytes) { unsynced_[counter] = stored_bytes; }
@@ -212,7 +212,7 @@ TEST(DriveCrash, KeepsTheRepairedCopyOfARecordThatRewritingHadMoved) {
       ASSERT_TRUE(rig.append_and_sync(key_of(i), kLarge));
       if (i % 7 != 0) removed.push_back(key_of(i).extent);
     }
-    // What is left of ten segments fills one that is begun after the clients', and some of another.
+    // The live records of ten segments fill one segment that is newer than the client segment, and part of another.
     ASSERT_TRUE(rig.run(rig.drive().remove(removed)));
     ASSERT_TRUE(rig.eventually([&rig] { return rig.drive().stats().segments_recycled >= 10; }));
     const auto moved = rig.place_of(key_of(0));

@@ -1,4 +1,4 @@
-// What a drive does when the disk under it lies or fails (docs/faults.md).
+// Tests a drive on a disk that lies or fails (docs/faults.md).
 
 #include <gtest/gtest.h>
 
@@ -213,8 +213,8 @@ TEST(DriveFault, FindsOneFlippedBitInAnyPartOfARecord) {
   DriveRig rig(test_seed());
   ASSERT_TRUE(rig.open());
   constexpr std::uint32_t kStored = 16 << 10;
-  // Of the header page: magic, checksum, version, set, stored length, nonce, owner, reserved bytes, first and last
-  // block checksum, the page's end; then the first and last byte of the payload.
+  // Offsets in the header page: magic, checksum, version, set, stored length, nonce, owner, reserved bytes, first and
+  // last block checksum, the page's end. Then the first and last byte of the payload.
   const std::vector<std::uint64_t> places = {
       0, 9, 16, 24, 64, 80, 112, 130, 512, 520, 2559, 2560, 4095, 4096, 4096 + kStored - 1};
   for (std::size_t i = 0; i < places.size(); ++i) {

@@ -24,7 +24,7 @@ void fill(DriveRig& rig) {
   ASSERT_EQ(rig.run(rig.drive().sync_index()).code(), Errc::drive_full);
 }
 
-/// Whoever changes the index has what waits written first.
+/// Any index change first writes the pending one.
 bool make_space(DriveRig& rig) {
   rig.give_index_space(true);
   return rig.eventually([&rig] { return bool(rig.run(rig.drive().remove({}))); });
@@ -101,7 +101,7 @@ TEST(FullLocalDrive, KeepsAnEpochWhenThereIsSpace) {
   EXPECT_EQ(rig.append(key_of(1), kSmall).code(), Errc::stale_epoch);
 }
 
-/// What a drive was told, at random, while there was space for its index now and then.
+/// Random operations on a drive whose index has space only intermittently.
 struct Life {
   DriveRig& rig;
   std::mt19937_64& random;

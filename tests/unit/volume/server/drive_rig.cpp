@@ -17,7 +17,7 @@
 namespace firn::volume {
 namespace {
 
-/// Whose reads wait while `hangs` says so.
+/// An index file whose reads block while `hangs` is set.
 class IndexFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
   IndexFile(std::unique_ptr<rocksdb::FSRandomAccessFile>&& file, const std::atomic<bool>& hangs)

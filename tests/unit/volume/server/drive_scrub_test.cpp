@@ -25,14 +25,14 @@ Uuid drive_uuid() {
   return drive;
 }
 
-/// What the drive will find when it is opened next: a round that began so long ago.
+/// Stores a scrub round that began `age` ago, for the drive's next open.
 void set_round(DriveRig& rig, ScrubRound round, std::chrono::milliseconds age) {
   round.begun_unix_ms = system_clock_source().now_unix_ms() - age.count();
   const std::string path = std::string(DriveRig::kDirectory) + kFile;
   ASSERT_TRUE(rig.run(rig.disk().replace_small(path, make_scrub_file(drive_uuid(), round))));
 }
 
-/// What the drive left for its next start.
+/// The scrub round that the drive stored for its next start.
 ScrubRound kept_round(DriveRig& rig) {
   const auto content = rig.run(rig.disk().read_small(std::string(DriveRig::kDirectory) + kFile));
   return parse_scrub_file(as_bytes(content.value()), drive_uuid()).value();

@@ -190,8 +190,8 @@ TEST(DriveRecover, CountsARecordThatWasAppendedTwiceOnce) {
   DriveRig rig(test_seed());
   rig.options().rewrite_bytes_per_second = 0;
   ASSERT_TRUE(rig.open());
-  append_all(rig, 0, 7, kLarge);                         // One segment,
-  ASSERT_TRUE(rig.append_and_sync(key_of(50), kLarge));  // and this begins the next.
+  append_all(rig, 0, 7, kLarge);                         // Fills one segment.
+  ASSERT_TRUE(rig.append_and_sync(key_of(50), kLarge));  // Starts the next.
   ASSERT_TRUE(rig.run(rig.drive().sync_index()));
   for (int i = 0; i < 7; ++i) ASSERT_TRUE(rig.append(key_of(0), 4096));
   ASSERT_TRUE(rig.run(rig.drive().sync()));
@@ -377,7 +377,7 @@ TEST(DriveRewrite, TakesTheLastSegmentOfADriveThatIsThenFullAndNoMore) {
   DriveRig rig(test_seed(), {.disk_bytes = 48ULL << 20, .recycle_grace = std::chrono::hours(1)});
   std::uint64_t stored = 0;
   ASSERT_NO_FATAL_FAILURE(fill_up(rig, stored));
-  // What is left of the first segment moves to the last free one, and the first may not be taken within the hour.
+  // The first segment's live records move to the last free one, and the first cannot be reused for an hour.
   ASSERT_TRUE(rig.run(rig.drive().remove(extents(0, 4))));
   ASSERT_TRUE(rig.eventually([&rig] { return rig.drive().stats().rewritten_bytes > 0; }));
   const auto usage = rig.run(rig.drive().usage());

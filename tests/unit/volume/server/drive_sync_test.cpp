@@ -1,4 +1,4 @@
-// What is acknowledged while many append, flush, remove and rewrite at once, and what a recycled segment may vouch for.
+// Tests acknowledgements during concurrent appends, flushes, removals and rewrites, and the reuse of segments.
 
 #include <gtest/gtest.h>
 

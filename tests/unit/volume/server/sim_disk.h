@@ -16,7 +16,7 @@
 
 namespace firn::volume {
 
-/// A disk in memory that keeps what was written apart from what was synced, and fails as told.
+/// An in-memory disk that tracks synced and unsynced writes, and fails on demand.
 ///
 /// Threads: any. All randomness comes from the seed.
 class SimDisk final : public Disk {

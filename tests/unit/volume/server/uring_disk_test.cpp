@@ -137,7 +137,7 @@ TEST_P(RealDisk, ReadsWhatItWroteInOneOrTwoPieces) {
   EXPECT_EQ(std::memcmp(last.data(), written.data() + (60 << 10), 4096), 0);
 }
 
-/// Both kinds of memory: what the kernel keeps pinned, and what it has to look for.
+/// Covers both registered and unregistered buffers.
 TEST_P(RealDisk, ReadsAndWritesLargeAndSmallBuffers) {
   auto file = run(disk_->open(directory_ + "/file", Disk::Open::create));
   ASSERT_TRUE(file);
@@ -301,7 +301,7 @@ TEST_P(HangingDisk, IsOnlyBusyWhileItAnswersOtherReads) {
   answer_all();
 }
 
-/// Those of io_uring.
+/// Counts io_uring's worker threads.
 std::size_t kernel_threads() {
   std::size_t count = 0;
   for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {

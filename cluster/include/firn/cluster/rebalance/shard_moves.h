@@ -81,7 +81,7 @@ class ShardMoves {
   Absences absences_;
   Losses losses_;
   std::uint64_t level_version_ = 0;  // The last map version that needed no new moves.
-  Absences::Time level_until_;       // before this time.
+  Absences::Time level_until_;       // When that result expires.
   std::set<DriveIndex> lost_, closed_;
   std::set<DriveIndex> receiving_;  // With an entry: to be swept once nothing is on its way to them.
   bool receiving_known_ = false;

@@ -17,7 +17,7 @@ inline constexpr std::size_t kFilterNodesMax = 1000, kFilterLiteralsMax = 20'000
 /// A row filter without NOT, bound to columns.
 struct Filter {
   enum class Operation : std::uint8_t {
-    all,  ///< Of `children`, so without any it is true.
+    all,  ///< The conjunction of `children`. True if there are none.
     any,  ///< Likewise false.
     is_null,
     not_null,
@@ -37,9 +37,9 @@ struct Filter {
 
   /// A field id, or after a projection the position of a partition field.
   std::int32_t column = 0;
-  ValueType type = {};  ///< Of the column.
+  ValueType type = {};  ///< The column's type.
   ValueTransform transform = {};
-  std::vector<Value> literals = {};  ///< Of the transform's result type. Sorted, and without NaN.
+  std::vector<Value> literals = {};  ///< In the transform's result type. Sorted, and without NaN.
 
   bool is_predicate() const { return operation != Operation::all && operation != Operation::any; }
   bool is_true() const { return operation == Operation::all && children.empty(); }

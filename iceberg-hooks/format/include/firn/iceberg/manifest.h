@@ -40,7 +40,7 @@ struct DataFile {
   std::optional<std::int32_t> sort_order_id;
   std::optional<std::int64_t> first_row_id;
   std::optional<std::string> referenced_data_file;
-  std::optional<std::int64_t> content_offset, content_size_bytes;  ///< Of a deletion vector in its Puffin file.
+  std::optional<std::int64_t> content_offset, content_size_bytes;  ///< A deletion vector's range in its Puffin file.
   std::vector<UnknownField> unknown;
 
   friend bool operator==(const DataFile&, const DataFile&) = default;

@@ -82,8 +82,8 @@ struct ManifestListOptions {
   int format_version = 2;
   std::int64_t snapshot_id = 0;
   std::optional<std::int64_t> parent_snapshot_id;
-  std::int64_t sequence_number = 0;  ///< Of the snapshot; from format 2.
-  std::int64_t first_row_id = 0;     ///< Of the snapshot; from format 3.
+  std::int64_t sequence_number = 0;  ///< The snapshot's sequence number, from format 2.
+  std::int64_t first_row_id = 0;     ///< The snapshot's first row id, from format 3.
   Codec codec = Codec::deflate;
 };
 struct WrittenManifestList {

@@ -23,7 +23,7 @@ struct HandoverRecord {
     accepted,  ///< The job is sending its commit.
   };
   State state = State::ready;
-  bool needs_delete = false;  ///< Of a job that is ready: only a delete or an overwrite makes an offer.
+  bool needs_delete = false;  ///< In the state `ready`: only a delete or an overwrite makes an offer.
 };
 
 /// The job's side, for a table of the built-in catalog.

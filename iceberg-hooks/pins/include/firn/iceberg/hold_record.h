@@ -35,7 +35,7 @@ struct TableClient {
   UnixMs session_ms = 0;  ///< Its last attempt to change files, or its first read after a pause.
   UnixMs seen_ms = 0;
   std::int64_t sequence_number = 0;          ///< It may depend on the files that were committed up to this one.
-  std::int64_t changed_sequence_number = 0;  ///< That of its last delete or overwrite.
+  std::int64_t changed_sequence_number = 0;  ///< The sequence number of its last delete or overwrite.
   UnixMs extra_ms = 0;                       ///< Lengthens its holds, after a slow attempt.
   std::uint32_t appends = 0;                 ///< In this session.
   friend bool operator==(const TableClient&, const TableClient&) = default;

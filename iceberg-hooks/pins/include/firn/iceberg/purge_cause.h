@@ -9,7 +9,7 @@ namespace firn::iceberg {
 
 /// Call it before the drop. On full drives it stores nothing and succeeds, because a purge frees space.
 Task<> store_purge_cause(metadata::Client& client, const metadata::Table& table, const metadata::Cause& cause);
-/// That of maintenance if none is stored.
+/// Returns the maintenance cause if none is stored.
 Task<metadata::Cause> read_purge_cause(metadata::Client& client, const metadata::Table& table);
 Task<> remove_purge_cause(metadata::Client& client, const metadata::Table& table);
 

@@ -20,7 +20,7 @@ inline constexpr std::uint64_t kScanWeight = 1000;
 struct ColumnUse {
   std::uint64_t column = 0;                             ///< The field id.
   std::uint64_t equality_weight = 0, range_weight = 0;  ///< By the kind of predicate.
-  std::uint64_t kibibytes = 0;                          ///< Of the files that they read.
+  std::uint64_t kibibytes = 0;                          ///< The size of the files that the scans read.
 
   std::uint64_t weight() const { return equality_weight + range_weight; }
 };
@@ -39,7 +39,7 @@ struct ScanShape {
 struct TableUsage {
   static constexpr std::string_view kKind = "table-usage";
   UnixMs decayed_ms = 0;
-  std::uint64_t weight = 0;  ///< Of all scans.
+  std::uint64_t weight = 0;  ///< The total weight of all scans.
   std::vector<ColumnUse> columns;
   std::vector<ScanShape> shapes;  ///< Since Firn last chose an order and sorted the table.
 

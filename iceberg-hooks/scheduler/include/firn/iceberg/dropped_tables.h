@@ -20,7 +20,7 @@ class DroppedTables {
 
   explicit DroppedTables(SchedulerContext& context) : context_(context) {}
 
-  /// Those of a warehouse, or of all if it is empty. Newest first.
+  /// The dropped tables of `warehouse`, or of all if it is empty. Newest first.
   Task<Json> list(std::string warehouse) const;
   /// `new_name` is NAMESPACE.TABLE, or empty for the name that it had.
   Task<Json> undrop(std::string table, std::string id, std::string new_name) const;

@@ -35,7 +35,7 @@ struct SchedulerOptions {
   /// From a commit to the check of its table. The scheduler's other periods are derived from it.
   std::chrono::milliseconds delay{20'000};
   std::uint32_t jobs_max = 1;
-  std::uint32_t cpu_percent = 50;  ///< Of one core, for all jobs of this node.
+  std::uint32_t cpu_percent = 50;  ///< A percentage of one core, for all jobs of this node.
   /// The cores of this process, if jobs may exceed `cpu_percent` while they are idle. Otherwise 0.
   std::uint32_t borrowable_cores = 0;
   WorkerOptions worker;

@@ -16,7 +16,7 @@ struct Target {
   bool acl_grants_account = false;         ///< An ACL grants the action to the caller's account.
   bool acl_grants_public = false;          ///< An ACL grants it to a group that includes the caller.
   bool policy_only_denies = false;         ///< The bucket policy cannot allow this caller.
-  /// For vended credentials: what became of their table.
+  /// For vended credentials: the current state of their table.
   enum class Table : std::uint8_t { live, dropped, replaced };
   Table table = Table::live;
   std::string_view table_arn = {};  ///< Its present name. Empty: the name in the credentials.
@@ -30,7 +30,7 @@ struct Decision {
   std::string_view policy = {};  ///< The name of the policy that decided, if one did.
   std::string_view sid = {};
   std::uint32_t statement = 0;
-  policy::Dialect dialect = policy::Dialect::aws;  ///< Of that policy.
+  policy::Dialect dialect = policy::Dialect::aws;  ///< That policy's dialect.
   bool is_over_budget = false;                     ///< With `explicit_deny`: the matching took too long.
 };
 

@@ -15,8 +15,9 @@ using Edit = std::function<Result<>(Transaction&)>;
 /// A service account or temporary credentials, except for an LDAP user's sign-in, which has the place of a key.
 bool is_derived(const Principal& principal);
 
-/// Whoever changes identities can grant any right. A derived credential may therefore do so only if no policy limits
-/// it and its principal is an administrator, who has all of S3 and all of "admin:" or "firn:". Errc::access_denied.
+/// A caller that edits identities can grant any right. A derived credential may therefore do so only if no policy
+/// limits it and its principal is an administrator, who has all of S3 and all of "admin:" or "firn:".
+/// Errc::access_denied.
 Result<> check_may_edit(const Principal& caller);
 
 /// `Directory::change` for a caller whose action is authorised. Errc::access_denied if `check_may_edit` fails, or if a

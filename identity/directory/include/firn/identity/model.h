@@ -54,7 +54,7 @@ struct Entity {
   NameValues inline_policies;
   std::string boundary;  ///< The ARN of a managed policy, or empty.
   NameValues tags;
-  std::vector<std::string> groups;  ///< Of a user: the ids of its groups.
+  std::vector<std::string> groups;  ///< For a user: the ids of its groups.
   std::string trust_policy, description;
   std::uint32_t max_session_seconds = 3600;
   std::uint64_t generation = 0;  ///< Raising it ends all sessions.

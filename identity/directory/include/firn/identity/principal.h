@@ -41,7 +41,7 @@ struct WebOrigin {
 struct Session {
   Subject subject = Subject::user;
   std::string account;
-  std::string id;  ///< Of the user, the role or the identity provider.
+  std::string id;  ///< The id of the user, the role or the identity provider.
   std::uint64_t generation = 0;
   std::string parent_key;  ///< The long-term key that began it, if any. The session ends with that key.
   std::string name;        ///< The role session name, or the web identity's subject.

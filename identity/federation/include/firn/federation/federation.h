@@ -16,7 +16,7 @@ std::unique_ptr<identity::WebTokens> make_web_tokens(const Clock& clock);
 bool has_usable_key(std::string_view key_set);
 
 struct OpaOptions {
-  std::string url;  ///< Of a decision, such as http://localhost:8181/v1/data/firn/allow.
+  std::string url;  ///< The decision endpoint, such as http://localhost:8181/v1/data/firn/allow.
   std::string token, ca_pem;
 };
 

@@ -11,7 +11,7 @@ namespace firn::ldap {
 /// The entry with that login name or DN, or else that of the stored entity with that name.
 Task<Person> look_up_user(Server& server, const identity::View& view, std::string name);
 Task<Group> look_up_group(Server& server, const identity::View& view, std::string dn);
-/// The entry of a stored user, whoever has its name now.
+/// The entry of a stored user, even if another entry has its name now.
 Task<Person> look_up_stored(Server& server, const identity::Entity& user);
 
 /// Sets `replaces` in the person and its groups.

@@ -10,7 +10,7 @@ struct MinioCheck {
   bool is_on_bucket = false;  ///< Also for a request that names an object.
 };
 
-/// What MinIO checks in place of an action of AWS. Nothing if it checks the same.
+/// The check that MinIO uses instead of an AWS action. Nothing if it is the same.
 std::optional<MinioCheck> minio_check_for(std::string_view action);
 
 }  // namespace firn::policy

@@ -58,8 +58,8 @@ class Context {
 /// The names by which a Principal element can match the caller. All are empty for an anonymous caller.
 struct Caller {
   std::string_view account;
-  std::string_view arn;       ///< Of the root, the user or the role session.
-  std::string_view role_arn;  ///< Of a role session.
+  std::string_view arn;       ///< The ARN of the root, the user or the role session.
+  std::string_view role_arn;  ///< Set for a role session.
   std::string_view canonical_id;
   std::string_view federated;  ///< The ARN of the identity provider.
 };
@@ -67,7 +67,7 @@ struct Caller {
 /// Another name of the right in question. A Deny of it denies, and a NotAction that lists it allows nothing.
 struct OtherName {
   std::string_view action, resource;
-  /// The resource is unknown but for this prefix, and so are its condition keys. A Deny that may apply does.
+  /// Only this prefix of the resource is known, and none of its condition keys. Any Deny that might match applies.
   bool is_prefix = false;
 };
 

@@ -13,7 +13,7 @@ struct Space {
   struct Drive {
     std::uint64_t capacity_bytes = 0, free_bytes = 0;
   };
-  std::vector<Drive> drives;  ///< Those that are in and responded.
+  std::vector<Drive> drives;  ///< The drives that are in and responded.
   bool metadata_full = false;
 };
 /// Called on io thread 0, and only while the logs are large.

@@ -31,7 +31,7 @@ struct CallOptions {
   std::chrono::milliseconds timeout{3'000};
 };
 
-/// Signs calls, and verifies that responses are whole and come from the peer.
+/// Signs calls, and verifies that responses are intact and come from the peer.
 ///
 /// Errors: the peer's own, with its message; Errc::site_unreachable; bad_digest (damaged in transit); access_denied (it
 /// does not accept this site, and the message says why); request_time_too_skewed; not_implemented (an older release);

@@ -19,7 +19,7 @@ struct AddSite {
   Member site;  ///< Without id, key and revision.
   /// Empty if not given. They describe this site in its first pairing, and must not differ in later ones.
   std::string own_name, own_url, own_ca_pem;
-  std::string access_key, secret_key;  ///< Of the other site's administrator. They are not stored.
+  std::string access_key, secret_key;  ///< The other site's administrator credentials. They are not stored.
 };
 /// Changes neither site unless all checks have passed. Returns the membership with the new site.
 Task<Membership> pair_with(const Services& services, AddSite request);

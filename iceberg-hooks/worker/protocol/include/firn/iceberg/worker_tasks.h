@@ -84,7 +84,7 @@ struct SortTask {
 };
 struct Sorted {
   std::vector<SortedRun> runs;
-  std::int64_t digest = 0;  ///< Of the rows and their origins. Digests add up, modulo 2^64.
+  std::int64_t digest = 0;  ///< Covers the rows and their origins. Digests add up, modulo 2^64.
   bool has_order = false;   ///< False if the worker cannot compute the sort order. Rows then keep their order.
 };
 
@@ -97,7 +97,7 @@ struct MergeTask {
 };
 struct Merged {
   Rewritten output;
-  std::int64_t digest = 0;  ///< Of the rows that were read back from the output.
+  std::int64_t digest = 0;  ///< Covers the rows that were read back from the output.
 };
 
 /// Finds the rows that equality deletes remove. Reads only the key columns.

@@ -41,7 +41,7 @@ struct Message {
 struct Event {
   const metadata::Change& change;
   EventType type;
-  const metadata::Attributes* attributes;  ///< Of the version, or null.
+  const metadata::Attributes* attributes;  ///< The version's attributes, or null.
 };
 
 /// The event in AWS's or MinIO's JSON, for a rule of the configuration that selects it.

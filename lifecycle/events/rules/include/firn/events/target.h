@@ -22,7 +22,7 @@ struct Target {
   std::string user;        ///< For `sasl`.
   std::string secret;      ///< The token or the SASL password. A token with a space names its own scheme.
   std::string ca_pem;      ///< Empty: the system's certificates.
-  std::string query = {};  ///< Of the URL, with its '?'. Never shown, because it may hold a token.
+  std::string query = {};  ///< The URL's query, with its '?'. Never shown, because it may hold a token.
 
   /// Sets `url` and `query`.
   void set_url(std::string_view text) {
