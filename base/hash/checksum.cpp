@@ -16,7 +16,7 @@ const Xxh3Kernel& choose_kernel() {
   return kXxh3Baseline;
 }
 
-/// A function's static, not a global: hashes asked for before main must find it too. The guard costs one load.
+/// A function-local static, so that hashing works before main. The guard costs one load.
 const Xxh3Kernel& kernel() {
   static const Xxh3Kernel& chosen = choose_kernel();
   return chosen;

@@ -3,7 +3,7 @@
 #include "crc_kernel.h"
 #include "crc_math.h"
 
-// The functions that use wider instructions say so themselves; the file needs no flags of its own.
+// Functions that use wider instructions have target attributes, so the file needs no compiler flags.
 #define FIRN_FOLDING __attribute__((target("pclmul,sse4.1")))
 #define FIRN_AVX2_FOLDING __attribute__((target("vpclmulqdq,pclmul,avx2")))
 #define FIRN_WIDE_FOLDING __attribute__((target("vpclmulqdq,pclmul,avx512f,avx512vl")))

@@ -33,8 +33,8 @@ extern const Md5Kernel kMd5ScalarTwo;
 extern const Md5Kernel kMd5VectorFour;
 #ifdef __x86_64__
 extern const Md5Kernel kMd5Avx2;
-/// Half a register, which is enough for four: where each step waits for the one before, width costs nothing and saves
-/// nothing, but the words of four blocks are turned sooner than those of eight.
+/// Uses half a register for four bodies. The steps are latency-bound, so width makes no difference, but four blocks are
+/// transposed faster than eight.
 extern const Md5Kernel kMd5Avx2Four;
 extern const Md5Kernel kMd5Avx512;
 /// Narrower, with the wide unit's instructions (logic of three operands, rotation): a lane is faster where there are

@@ -46,8 +46,8 @@ constexpr uint32_t kSines[64] = {
 };
 constexpr int kRotations[4][4] = {{7, 12, 17, 22}, {5, 9, 14, 20}, {4, 11, 16, 23}, {6, 10, 15, 21}};
 
-/// The compiler takes the value as it is, and leaves alone the order in which it was added up: each step waits for the
-/// one before, so what does not need that one has to be added first. GCC 12 reorders sums as if all terms came at once.
+/// An optimisation barrier that fixes the order of additions. Each step depends on the previous one, so independent
+/// terms must be added first. GCC 12 reorders sums as if all terms were ready at once.
 [[gnu::always_inline]] inline void settle(Vector& value) {
 #if FIRN_MD5_LANES == 1
   asm("" : "+r"(value));

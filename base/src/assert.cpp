@@ -6,7 +6,7 @@
 namespace firn {
 
 void assertion_failed(const char* expression, const char* file, int line) {
-  // Straight to stderr: the logger may be what is broken, and must not lose the last words.
+  // Write directly to stderr: the logger may be broken, and this message must not be lost.
   std::fprintf(stderr, "%s:%d: assertion failed: %s\n", file, line, expression);
   std::fflush(stderr);
   std::abort();

@@ -30,8 +30,8 @@ std::byte* allocate(std::size_t capacity_bytes) {
   return static_cast<std::byte*>(memory);
 }
 
-/// Buffers that were given back, newest last. A process uses few sizes (a chunk, a record, a socket read), so exact
-/// sizes are matched; the oldest go first when the bound is reached, so a size no longer asked for does not stay.
+/// A cache of freed buffers, newest last. A process uses few sizes (a chunk, a record, a socket read), so sizes must
+/// match exactly. The oldest are evicted first, so unused sizes age out.
 template <std::size_t kBlocksMax, std::size_t kBytesMax>
 class Shelf {
  public:
@@ -127,7 +127,7 @@ class SharedShelf {
   std::size_t bytes_ = 0, bytes_max_ = Buffer::kSharedBytesMax;
 };
 
-/// Never destroyed: buffers of other static objects come back at any time.
+/// Never destroyed: other static objects may free buffers at any time.
 SharedShelf& shared_shelf() {
   static auto& shelf = *new SharedShelf;
   return shelf;

@@ -64,7 +64,7 @@ void BufferArena::merge_with_next(FreeRuns::iterator run) {
 }
 
 std::optional<std::size_t> BufferArena::region_of(const std::byte* memory) const {
-  // As numbers: `memory` is mostly none of ours.
+  // Compare as integers: `memory` is usually outside the arena.
   const auto offset = reinterpret_cast<std::uintptr_t>(memory) - reinterpret_cast<std::uintptr_t>(base_);
   if (base_ == nullptr || offset >= kArenaBytes) return std::nullopt;
   return offset / Buffer::kRegionBytes;

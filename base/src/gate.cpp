@@ -24,7 +24,7 @@ void Gate::leave() {
 asio::awaitable<void> Gate::close() {
   closed_ = true;
   while (inside_ > 0) {
-    // Bound to no cancellation slot: a cancelled owner must wait all the same, those inside use its memory.
+    // Not cancellable: the owner must wait in any case, because pass holders use its memory.
     co_await idle_.async_wait(
         asio::bind_cancellation_slot(asio::cancellation_slot(), asio::as_tuple(asio::use_awaitable)));
   }

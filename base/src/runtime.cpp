@@ -71,7 +71,7 @@ void Runtime::start() {
   }
 }
 
-/// A thread whose drive hangs has nothing left to do, but the kernel lets it end only when the drive answers.
+/// The kernel does not let a thread exit until its hung drive responds, even if it has no work left.
 void Runtime::stop() {
   constexpr std::chrono::seconds kPatience{10};
   guards_.clear();

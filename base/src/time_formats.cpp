@@ -44,7 +44,7 @@ void put_digits(char* out, unsigned value, int digits) {
   for (int i = digits - 1; i >= 0; --i, value /= 10) out[i] = static_cast<char>('0' + value % 10);
 }
 
-/// Reads a date piece by piece; every step fails for good once one has failed.
+/// Parses a date field by field. After one failure, all later steps fail.
 class DateScanner {
  public:
   explicit DateScanner(std::string_view text) : text_(text) {}

@@ -28,7 +28,7 @@ volume::RecordKey before_lease(LeaseId lease) {
   return {.extent = {.lease = LeaseId{lease.value - 1}, .counter = ~std::uint64_t{0}}, .stripe = ~0U, .shard = 0xFF};
 }
 
-/// 0 when nothing is recorded: the drive was never swept, or is to be swept again.
+/// 0 if nothing is recorded: the drive was never swept, or needs a full sweep.
 Task<LeaseId> swept_below(metadata::Client& metadata, const std::string& name) {
   auto recorded = co_await metadata.find_config(name);
   if (recorded.code() == Errc::not_found) co_return LeaseId{0};
@@ -189,7 +189,7 @@ Task<bool> OrphanSweeper::sweep_page(volume::DriveService& service, volume::Reco
   co_return beyond || records.size() < records_per_list_;
 }
 
-/// From this drive alone: the others are walked as well, and which they were need not be known any more.
+/// Removes only from this drive. The others have their own sweeps, and the extent's drives may no longer be known.
 Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<Found> found) {
   std::vector<ExtentId> extents;
   std::ranges::transform(found, std::back_inserter(extents), &Found::extent);

@@ -32,15 +32,15 @@ class OrphanSweeper {
 
   explicit OrphanSweeper(MaintenanceContext context, std::size_t records_per_list = 1'000);
   jobs::Job job();
-  /// All of the drive is to be walked again. Recorded when it returns. On io thread 0.
+  /// Schedules a full sweep of the drive. Durable on return. On io thread 0.
   Task<> sweep_again(DriveIndex drive);
-  /// Others may have recorded that the drive is to be walked again. On io thread 0.
+  /// Reloads the drive's sweep position, which another node may have reset. On io thread 0.
   void look_again(DriveIndex drive);
 
  private:
   struct Progress {
     LeaseId swept_below;      ///< As recorded by this process. 0: read it from the metadata.
-    std::uint64_t again = 0;  ///< Rises with each `sweep_again`: a walk begun before one ends nothing.
+    std::uint64_t again = 0;  ///< Counts `sweep_again` calls. A scan that predates one records no progress.
     LeaseId ahead_below;      ///< Swept while a node is down. Not persisted.
     std::optional<std::chrono::steady_clock::time_point> ahead_since;  ///< When all of that was walked last.
   };

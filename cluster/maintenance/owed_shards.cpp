@@ -73,7 +73,7 @@ Task<std::vector<DriveIndex>> note_replacements(metadata::Client& metadata, cons
     if (owes) {
       CO_TRY(co_await note_replacement(metadata, recorded.index, drive->second));
     } else if (recorded.out) {
-      // The release before noted only now what a drive of a single machine had missed.
+      // On a standalone server, the previous release scheduled a drive's sweep only at this point.
       if (node_of(recorded.domain) == NodeId{})
         CO_TRY(co_await objects::sweep_again_from(metadata, recorded.index, LeaseId{0}));
       CO_TRY_LET(owes, co_await owes_its_list(metadata, recorded));

@@ -35,13 +35,13 @@ class Reclaimer {
   using SweepAgain = std::function<Task<>(DriveIndex)>;
   Reclaimer(MaintenanceContext context, Options options, SweepAgain sweep_again);
   jobs::Job job();
-  /// It is in again, and misses nothing from now on. On io thread 0.
+  /// The drive was marked in, and receives all further removals. On io thread 0.
   void drive_returned(DriveIndex drive) { absences_.erase(drive); }
 
  private:
   /// One list, removal and flush: enough to amortise an index flush, little enough to stay responsive.
   static constexpr std::size_t kBatch = 1'000;
-  /// The most that are listed to learn how far the queue goes: 5 MB of entries.
+  /// The most entries that are listed to find the end of the queue: 5 MB.
   static constexpr std::size_t kListMax = 100'000;
 
   /// A metadata group's free queue, whose entries count up.
@@ -53,15 +53,15 @@ class Reclaimer {
   /// The state of one step's pass over a queue.
   struct Walk {
     metadata::GroupId group;
-    std::set<SetId> blocked;   ///< With a drive that is in and can't forget, or that has gone out lately.
+    std::set<SetId> blocked;   ///< Sets with a drive that is in but fails to delete, or went out recently.
     std::uint64_t after = 0;   ///< The last entry that was dealt with: it is gone, or held up.
-    bool looks_young = false;  ///< An entry of a time that is still to come ended the last list.
+    bool looks_young = false;  ///< The last listing ended at an entry with a future timestamp.
     bool warned = false;
   };
   /// Tracks a drive that is out.
   struct Absence {
     std::chrono::steady_clock::time_point since;
-    bool noted = false;  ///< That it must be swept.
+    bool noted = false;  ///< Its sweep is recorded as due.
   };
   /// The extents that can be deleted, and their queue positions.
   struct Due {

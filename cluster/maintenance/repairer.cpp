@@ -120,7 +120,7 @@ Task<bool> Repairer::repair_degraded() {
 
 Task<bool> Repairer::repair_turn(unsigned turn) {
   const auto now = [this] { return context_.clock.steady_now(); };
-  auto fruitless_since = now();  // Moved on by what successful repairs take.
+  auto fruitless_since = now();  // Advanced by the duration of successful repairs.
   bool progressed = false;
   ExtentId after;
   for (bool more = true; more && !run_->stopping();) {

@@ -16,8 +16,8 @@ namespace firn::objects {
 /// Repairs degraded extents: those written while a drive was out, missing from a replacement drive, or found damaged.
 /// Extents with the least remaining redundancy go first. The list is repeatedly rescanned for extents with none left.
 ///
-/// An extent is rebuilt by the node that has the first drive which lacks one of its shards. Where two do it at once, as
-/// when they know different maps, both write the same.
+/// An extent is repaired by the node of the first drive with a missing shard. If two nodes do so at once, for example
+/// with different maps, both write the same data.
 ///
 /// Threads: as Repair; the work runs on io thread 0.
 /// Durability: what is found damaged is recorded missing in metadata before it is rebuilt, and taken off only after the
@@ -41,17 +41,17 @@ class Repairer final : public Repair {
   static constexpr std::size_t kBatch = 1'000;
   static constexpr std::uint64_t kStripeBytes = 4ULL << 20;  ///< For a large extent at 4+2.
   static constexpr std::size_t kAtOnce = 8;                  ///< Enough to share flushes; more would hold up clients.
-  /// So many small extents, which together fill at most a stripe. Flushes, and not bytes, bound their repair.
+  /// The batch size for small extents, up to one stripe in total. Their repair is bound by flushes, not bytes.
   static constexpr std::size_t kSmallAtOnce = 64;
   /// An extent's turn is the number of further shards that it can lose. Extents that have lost more than m come last:
   /// most cannot be rebuilt, and an attempt takes as long as a repair.
   static constexpr unsigned kLastTurn = erasure::kParityShardsMax;
-  /// The least time between two looks for extents that can lose no shard more. After a look that took long, because the
-  /// list has millions or repairs failed, the others get ten times as long.
+  /// The minimum interval between scans for extents without redundancy. After a slow scan, due to a huge list or failed
+  /// repairs, the other extents get ten times its duration.
   static constexpr std::chrono::steady_clock::duration kLookPause = std::chrono::seconds(10);
   static constexpr int kLookShare = 10;
   static constexpr std::chrono::milliseconds kFruitlessPauseMax{60'000};
-  /// Between two looks at a list that others add to.
+  /// The longest interval between polls of a list that other nodes add to.
   static constexpr std::chrono::milliseconds kSharedPauseMax{5'000};
   /// How long an extent that left the degraded list is rechecked. If it was freed, it is deleted by then, or will be
   /// deleted again.
@@ -91,7 +91,7 @@ class Repairer final : public Repair {
     SetId set;
     std::chrono::steady_clock::time_point since;
   };
-  /// Left the list while they were repaired: if they were freed, what repair wrote must go, too.
+  /// Extents that left the list during their repair. If they were freed, the repaired records must be deleted too.
   std::map<ExtentId, Removed> removed_;
   std::atomic<bool> repairing_{false};
   std::atomic<std::uint64_t> repaired_{0}, failed_{0}, dropped_{0};

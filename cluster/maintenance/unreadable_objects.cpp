@@ -13,7 +13,7 @@ constexpr std::size_t kBucketsAtOnce = 1'000;
 /// About 100,000 typical object names. Job results stay in memory, and are sent in one response.
 constexpr std::size_t kNamesBytesMax = 8 << 20;
 
-using Extents = std::vector<ExtentId>;  // In order.
+using Extents = std::vector<ExtentId>;  // Sorted.
 
 bool lies_in(const std::vector<metadata::Slice>& slices, const Extents& extents) {
   return std::ranges::any_of(

@@ -8,7 +8,7 @@
 namespace firn::server {
 namespace {
 
-/// Extents listed at once; each is read whole, so the list is no cost.
+/// Extents per listing. Each is read in full, so the listing's cost is negligible.
 constexpr std::size_t kVerifyBatch = 100;
 
 struct Clients {
@@ -25,7 +25,7 @@ std::string describe_damage(const metadata::DegradedExtent& extent, erasure::Sha
   return text + " corrupt or missing";
 }
 
-/// The shards that are bad; none when nobody needs the extent any more.
+/// The bad shards. None if the extent is no longer needed.
 Task<erasure::ShardMask> bad_shards(const Clients& clients, const metadata::DegradedExtent& extent, int shards) {
   const volume::ExtentPart part{extent.extent, extent.set, extent.extent_bytes, {0, extent.extent_bytes}};
   const auto bad = co_await clients.volumes.verify(part);

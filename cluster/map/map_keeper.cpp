@@ -17,8 +17,7 @@
 namespace firn::server {
 namespace {
 
-/// Between tries when metadata refuses a change: it has drives of its own to lose at such a moment. Doubles up to the
-/// second.
+/// The exponential backoff after the metadata rejects a change. It may be losing drives of its own at such times.
 constexpr std::chrono::milliseconds kRetryPauseMin{50};
 constexpr std::chrono::milliseconds kRetryPauseMax{5'000};
 
@@ -161,7 +160,7 @@ boost::asio::awaitable<void> MapKeeper::raise_epochs(metadata::MapRecord before,
   }
   const auto raised = co_await gather(parts_.runtime, std::move(raises));
   for (std::size_t i = 0; i < raised.size(); ++i) {
-    // A full drive refuses the older epoch already, and keeps the new one when there is space.
+    // A full drive already rejects the older epoch, and persists the new one when it has space.
     if (!raised[i] && raised[i].code() != Errc::drive_full) put_out(drives[i]->index(), raised[i].error());
   }
 }

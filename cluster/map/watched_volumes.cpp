@@ -21,7 +21,7 @@ std::uint64_t WritesUnderWay::oldest(std::uint64_t newest) const {
   return counts_.empty() ? newest : std::min(newest, counts_.begin()->first);
 }
 
-/// Counts for as long as it is there.
+/// Counts as a write in flight for its lifetime.
 class WatchedVolumes::Writer final : public volume::ExtentWriter {
  public:
   Writer(std::shared_ptr<WritesUnderWay> writes, std::uint64_t version)

@@ -18,7 +18,7 @@ std::string node_name(NodeId node) { return "node " + std::to_string(node.value)
 
 FormingStep wait_for(std::string why) { return {.kind = FormingStep::Kind::wait, .why = std::move(why)}; }
 
-/// The one cluster that drives and answers speak of; zero for none.
+/// The single cluster id in the drives and the responses. Zero if there is none.
 Result<Uuid> only_cluster(const Newcomer& self, const Answers& answers) {
   Uuid cluster = self.cluster;
   std::string whose = "these drives";

@@ -16,7 +16,7 @@ const Hello::Drive* find_well(const Hello& hello, const metadata::DriveRecord& r
   return found == hello.drives.end() ? nullptr : &*found;
 }
 
-/// Whether the node has another drive in this place than the map means.
+/// Whether the node reports a different drive at this index than the map has.
 bool has_stranger(const std::optional<Hello>& hello, const metadata::DriveRecord& record) {
   return hello && std::ranges::any_of(hello->drives, [&](const Hello::Drive& drive) {
            return drive.index == record.index && drive.uuid != record.uuid && drive.well;
@@ -132,7 +132,7 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
   for (const auto& drive : map.drives) {
     const NodeId node = node_of(drive.domain);
     const auto found = nodes_.find(node);
-    if (found == nodes_.end()) continue;  // Not of this node's list: another may know better.
+    if (found == nodes_.end()) continue;  // Not in this node's list, which may be incomplete.
     const auto& last = found->second.last;
     const bool heard = well(node, now);
     if (heard && !last) continue;  // No heartbeat since this node became leader, but not timed out yet.

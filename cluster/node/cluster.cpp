@@ -143,7 +143,7 @@ void Cluster::allow_founding() {
 
 /// The heartbeat of a non-member is recorded here. A member's state is read when this node polls it.
 Task<std::string> Cluster::answer(NodeId from, std::string request) {
-  // Else one that lost its metadata could take this node, too, for new, and begin another cluster.
+  // Otherwise a node that lost its metadata could mistake this one for new too, and create a second cluster.
   if (!surveyed_.load()) co_return error(Errc::drive_unreachable, "is looking at its drives");
   if (from.value == 0) {
     if (options_.cluster.is_provisional && !hello(from).begun) co_return encode(NumberResponse{});
@@ -362,7 +362,7 @@ bool Cluster::voters_are_there(metadata::Node& node) const {
   });
 }
 
-/// After a restart amid the beginning: the drives say how many there were together, the nodes how many each has.
+/// After a restart during cluster creation: the drives record the total count, and the nodes report their own.
 void Cluster::learn_layout(const Answers& answers) {
   const std::lock_guard lock(mutex_);
   if (!drive_counts_.empty()) return;

@@ -80,7 +80,7 @@ Task<Credential> settle_root(metadata::Client& metadata, std::optional<Credentia
   if (value.code() == Errc::kms_unavailable && (given || stored)) {
     log::warn("cannot seal the root credential: {}", value.error().detail);
     if (!given) co_return pair;
-    value = std::string();  // The stored one may be another, which must not come back.
+    value = std::string();  // A different stored credential must not become valid again.
   }
   if (!value) co_return value.error();
   if (stored.value_or("") != *value) CO_TRY(co_await metadata.put_config(std::string(kRootEntry), *value));

@@ -9,11 +9,11 @@
 namespace firn::server {
 namespace {
 
-/// Shares are fractions: what differs by less is the same.
+/// The tolerance for comparing fractional shares.
 constexpr double kTiny = 1e-6;
 constexpr std::size_t kNone = SIZE_MAX;
-/// Sets are formed while writes wait. With more drives, which take seconds (6 s for 480 of different sizes), what is
-/// uneven by a few shards is left to moving them.
+/// Writes wait while sets are created. Levelling more drives takes seconds (6 s for 480 of different sizes), so their
+/// small imbalances are left to the rebalance.
 constexpr std::size_t kLevelledDrivesMax = 200;
 
 struct Portion {
@@ -23,7 +23,7 @@ struct Portion {
   bool full = false;
 };
 
-/// Shares `total` out by weight, nobody getting more than its most.
+/// Distributes `total` by weight, up to each portion's maximum.
 void share_out(std::vector<Portion>& portions, double total) {
   for (bool again = true; again;) {
     again = false;
@@ -115,7 +115,7 @@ class Balancer {
            on_drive(step.set, step.to) < to.most_on_a_drive;
   }
 
-  /// Among the drives with the fewest shards of the set, the one with the least for what it should have.
+  /// Among the drives with the fewest shards of the set, the one furthest below its target.
   std::optional<Step> best_target(std::size_t set, std::size_t shard) const {
     std::optional<Step> best;
     const auto order = [&](const Step& step) {
@@ -243,7 +243,7 @@ class Balancer {
     return false;
   }
 
-  /// From its end on: so each drive on the way has room before it gets one.
+  /// Follows the chain from its end, so that each drive has room before it receives a shard.
   bool follow(const std::vector<std::size_t>& chain) {
     if (chain.size() < 2) return false;
     std::vector<Step> taken;

@@ -11,7 +11,7 @@
 namespace firn::server {
 namespace {
 
-/// So that a drive that is lost is rebuilt from, and to, nearly all others.
+/// Enough sets that nearly all drives share the rebuild of a lost one.
 constexpr std::size_t kClusterSetsMin = 64;
 constexpr std::size_t kSetsPerDrive = 4;
 /// The target minimum of open sets in a cluster: enough for every drive to get writes.
@@ -224,7 +224,7 @@ void MapChange::replace(DriveIndex drive, const Uuid& uuid) {
       // The replacement has none of the old drive's shards, so a commit that relies on one must record it as missing.
       if (!move.done && move.from == drive) move.from_uuid = uuid;
     }
-    // Nor is what had moved to it.
+    // Nor does it have the shards that had moved to the old drive.
     std::erase_if(set.moves, [&](const auto& move) { return move.done && set.members[move.shard] == drive; });
   }
   changed_.insert(drive);
@@ -304,8 +304,8 @@ bool MapChange::open_best_sets(const std::set<DriveIndex>& without) {
     auto operator<=>(const Rank&) const = default;
   };
   const auto map = to_cluster_map(map_);
-  // Beyond what all have that were not formed in need, width is no merit: in a cluster that grows the first few sets
-  // that have moved would take all writes.
+  // Width beyond that of all regular sets does not count. Otherwise, in a growing cluster, the first few rebalanced
+  // sets would get all writes.
   const Width common = common_width(map_, map);
   const auto fitting = shape_for_outage(map_, without, feature_level_);
   const auto rank = [&](const metadata::SetRecord& record) -> std::optional<Rank> {
@@ -391,8 +391,8 @@ bool MapChange::form_sets(const std::set<DriveIndex>& without, const std::functi
   }
 }
 
-/// The map is one row, and sets stay in it for ever. That all of so many can't serve takes moves that don't end over
-/// many outages.
+/// The map is one row, and sets are never removed. The limit is exhausted only if moves stay unfinished over many
+/// outages.
 std::size_t MapChange::room_for_stopgaps() const {
   const auto formed = static_cast<std::size_t>(std::ranges::count(map_.sets, true, &metadata::SetRecord::stopgap));
   const std::size_t most = sets_for(map_.drives.size());

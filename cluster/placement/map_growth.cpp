@@ -81,7 +81,7 @@ void MapChange::begin_give_up(SetId id, std::uint8_t shard, DriveIndex to) {
 
 void MapChange::end_give_up(SetId id, std::uint8_t shard, DriveIndex to) {
   auto* set = find(id);
-  if (set == nullptr || !is_being_given_up(*set, shard, to)) return;  // Somebody else has gone on with it.
+  if (set == nullptr || !is_being_given_up(*set, shard, to)) return;  // Another leader has already continued it.
   std::erase_if(set->moves, [shard](const auto& each) { return each.shard == shard; });
   map_changed_ = true;
 }

@@ -11,9 +11,9 @@ namespace {
 
 constexpr std::string_view kNodePrefix = "node-";
 
-/// A drive is of another size when it differs by more than this part of what was recorded.
+/// A drive counts as resized if it differs from its recorded size by more than one part in this many.
 constexpr std::uint64_t kSameCapacityShare = 16;
-/// From one power of two to the next: finer than a drive's share of the sets, so that rounding moves none.
+/// Steps per power of two. Finer than a drive's share of the sets, so that rounding causes no moves.
 constexpr std::uint64_t kCapacitySteps = 64;
 
 }  // namespace

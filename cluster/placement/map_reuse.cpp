@@ -11,7 +11,7 @@ namespace {
 
 constexpr std::size_t kUnmatched = SIZE_MAX;
 
-/// A set that is to do without the drives that are gone. By shard, as numbers of drives:
+/// A set being adapted to avoid the unavailable drives. The vectors hold drive numbers by shard.
 struct Draft {
   const metadata::SetRecord* set = nullptr;
   std::vector<std::size_t> takes;  // The drive that receives new records.
@@ -81,9 +81,9 @@ class Reuse {
       const auto move = std::ranges::find(set.moves, shard, &metadata::MoveRecord::shard);
       const bool moves = move != set.moves.end() && !move->done;
       if (moves) from = number_of(move->from);
-      if (member == kUnmatched || (moves && from == kUnmatched)) return std::nullopt;  // Nobody knows its zone.
+      if (member == kUnmatched || (moves && from == kUnmatched)) return std::nullopt;  // Its zone is unknown.
       if (is_gone(member)) {
-        // A shard that moves lies on two drives: the other one may take it, or none.
+        // A moving shard is on two drives, so only the other one can take over.
         if (moves && (drives_[from].leaving || move->from_uuid == Uuid{})) return std::nullopt;
         std::swap(member, from);
         moves ? void(++draft.turned) : draft.homeless.push_back(shard);
@@ -98,7 +98,7 @@ class Reuse {
     return std::ranges::all_of(draft.takes, well_placed) ? std::optional(std::move(draft)) : std::nullopt;
   }
 
-  /// The drive, its node and its zone take no more shards than an even spread over what is left has there.
+  /// Whether the drive, its node and its zone stay within an even spread over the remaining drives.
   bool fits(const Draft& draft, std::size_t drive) const {
     const std::size_t number = spread_.domain_of[drive];
     const auto& domain = spread_.domains[number];
@@ -148,10 +148,10 @@ class Reuse {
 
   const metadata::MapRecord& map_;
   const erasure::Shape shape_;
-  const std::set<DriveIndex> gone_;  // They are out, or to be done without.
+  const std::set<DriveIndex> gone_;  // Drives that are out or must be avoided.
   const std::vector<PlacementDrive> drives_;
   const Spread spread_;
-  std::vector<double> load_;  // Places in the sets that were chosen, by the drive's weight.
+  std::vector<double> load_;  // Slots in the chosen sets, relative to the drive's weight.
 };
 
 }  // namespace

@@ -31,7 +31,7 @@ class Placer {
         nodes_(spread_.domains.size()) {
     const double heaviest = std::ranges::max_element(drives, {}, &PlacementDrive::weight)->weight;
     for (const auto& drive : drives) {
-      // Whole numbers, because only these compare exactly.
+      // Integers, because they compare exactly.
       const auto weight = static_cast<std::uint64_t>(std::ceil(drive.weight / heaviest * kHeaviest));
       const std::size_t node = spread_.domain_of[drives_.size()];
       drives_.push_back({.index = drive.index, .load = {.weight = weight}});

@@ -102,7 +102,7 @@ class Starter {
   std::set<SetId> touched_;
 };
 
-/// Moves from or to a drive that is out and is to leave: they can't end.
+/// Moves that cannot finish, because their source or target is out and draining.
 std::vector<PlannedMove> stuck_moves(const metadata::MapRecord& map, const std::set<SetId>& held) {
   std::vector<PlannedMove> stuck;
   for (const auto& set : map.sets) {

@@ -88,7 +88,7 @@ metadata::MapRecord Losses::map_to_plan() const {
 
 std::set<SetId> Losses::held() const {
   std::set<SetId> sets = unreadable_sets(parts_.keeper.current());
-  // Without lost drives nothing is studied, and nobody would find out that repair is done with them.
+  // Without lost drives no study runs, so the end of these sets' repair would go unnoticed.
   if (!leave_.empty()) sets.insert(waiting_.begin(), waiting_.end());
   return sets;
 }

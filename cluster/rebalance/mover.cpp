@@ -166,7 +166,7 @@ Task<> Mover::pull(const Source& source) {
   co_return co_await record_done(source);
 }
 
-/// From then on the old drive gets no record of these shards any more, so that one walk finds all.
+/// Fences the source against further records of these shards, so that one scan finds them all.
 Task<> Mover::refuse_older_epochs(const Source& source) {
   for (const Incoming& incoming : source.incoming) {
     CO_TRY(co_await source.service->raise_epoch(incoming.set, incoming.epoch));
@@ -258,7 +258,7 @@ Task<std::uint64_t> Mover::copy(std::shared_ptr<volume::DriveService> from, Copy
   co_return read.memory.size();
 }
 
-/// An extent may have been freed between reading and appending it, and its drives told to forget it.
+/// An extent may have been freed and removed from its drives between the read and the append.
 Task<> Mover::forget_freed(const std::vector<Copy>& copies) {
   std::vector<ExtentId> extents;
   for (const Copy& each : copies) {

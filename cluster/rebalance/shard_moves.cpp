@@ -12,7 +12,7 @@
 namespace firn::server {
 namespace {
 
-/// The drives that shards are on their way to, and those to which they go back once these return.
+/// The targets of moves, and the drives that will get their slots back when they return.
 std::set<DriveIndex> receivers(const metadata::MapRecord& map) {
   std::set<DriveIndex> drives;
   for (const auto& set : map.sets) {
@@ -38,7 +38,7 @@ boost::asio::awaitable<void> ShardMoves::look(bool may_begin, std::set<DriveInde
   if (closed != closed_) level_version_ = 0;
   closed_ = std::move(closed);
   auto done = co_await recall_receivers();
-  if (done) done = co_await note_receivers(receivers(parts_.keeper.current()));  // That no plan of this node names.
+  if (done) done = co_await note_receivers(receivers(parts_.keeper.current()));  // Covers moves planned elsewhere.
   if (done) done = co_await move_shards(may_begin);
   if (!done) log::warn("moving shards: {} {}", to_string(done.error().code), done.error().detail);
   done = co_await sweep_receivers();
@@ -80,7 +80,7 @@ Task<> ShardMoves::move_shards(bool may_begin) {
   const auto map = losses_.map_to_plan();
   const auto version = map.version;
   auto step = next_growth_step(map, losses_.held(), closed_);
-  if (!lost_.empty()) step.add_sets = 0;  // They would be dealt out over these, too.
+  if (!lost_.empty()) step.add_sets = 0;  // New sets would be placed on the lost drives too.
   level_until_ = absences_.postpone(map, step.give_up, now);
   if (step.begin.empty() && step.give_up.empty() && step.add_sets == 0) level_version_ = version;
   if (!step.give_up.empty() && gate_.enter()) {
@@ -99,7 +99,7 @@ Task<> ShardMoves::move_shards(bool may_begin) {
   });
 }
 
-/// Before the first record can come, so that no leader forgets it.
+/// Recorded before the first record can arrive, so that it survives a leader change.
 Task<> ShardMoves::note_receivers(std::set<DriveIndex> drives) {
   for (const auto drive : drives) {
     if (receiving_.contains(drive)) continue;

@@ -104,7 +104,7 @@ unsigned char* as_tables(const unsigned char* tables) { return const_cast<unsign
 
 bool valid(Shape shape) { return shape.data >= 1 && shape.data <= kDataShardsMax && shape.parity <= kParityShardsMax; }
 
-/// As ISA-L wants coefficients, for each size of a group.
+/// Coefficient tables in ISA-L's format, by group size.
 using GroupTables = std::array<std::vector<unsigned char>, Codec::kGroupMax + 1>;
 
 struct Codec::Tables {
@@ -112,7 +112,8 @@ struct Codec::Tables {
   unsigned char coefficient(std::size_t row, std::size_t data) const {
     return encoding[(std::size_t{shape.data} + row) * shape.data + data];
   }
-  /// Each parity as a combination of `count` data shards, and before them, if `adding`, of all parities: itself.
+  /// Expresses each parity as a combination of `count` data shards. With `adding`, the parities precede them as inputs,
+  /// each contributing only to itself.
   std::vector<unsigned char> expand(std::size_t first, std::size_t count, bool adding) const;
 
   Shape shape;
@@ -222,8 +223,8 @@ Result<> Codec::rebuild(ShardMask present, ShardMask wanted, std::span<const Mut
   for (const std::uint8_t shard : outputs) FIRN_ASSERT(shards[shard].size() == length_bytes);
   if (length_bytes == 0) return Unit{};
 
-  // Made anew each time: 0.6 µs at 4+2 and 20 µs at 16+4 (bench/micro) are lost beside the reads of k shards, and spare
-  // the codec a cache and its lock.
+  // Recomputed each time, which avoids a cache and its lock. 0.6 µs at 4+2 and 20 µs at 16+4 (bench/micro) are
+  // negligible beside reading k shards.
   Rows rows = decoding_rows(tables_->encoding, k, sources, outputs);
   ExpandedRows tables;
   ec_init_tables(static_cast<int>(k), static_cast<int>(outputs.count), rows.data(), tables.data());

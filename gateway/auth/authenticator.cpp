@@ -100,7 +100,7 @@ Error mismatch(const RequestToSign& request, const SignatureClaim& claim, const 
                        {{"CanonicalRequest", canonical}, {"CanonicalRequestBytes", spaced_hex(canonical)}});
 }
 
-/// The answer's parts that do not depend on the version of the signature.
+/// The parts of the result that do not depend on the signature version.
 Result<Authenticated> accepted(CredentialPtr credential, Mechanism mechanism, const PayloadClaim& payload) {
   Authenticated result;
   result.credential = std::move(credential);

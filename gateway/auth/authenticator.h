@@ -12,7 +12,7 @@
 
 namespace firn::gateway {
 
-/// How the body is sent and what vouches for it: the value of x-amz-content-sha256.
+/// How the body is sent and verified: the value of x-amz-content-sha256.
 enum class PayloadForm : std::uint8_t {
   unsigned_payload,            ///< UNSIGNED-PAYLOAD
   sha256,                      ///< The hash of the whole body, in hexadecimal.

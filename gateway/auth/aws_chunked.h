@@ -14,22 +14,22 @@
 
 namespace firn::gateway {
 
-/// Takes the aws-chunked coding off a body and checks its signatures. Does no I/O and holds no payload: the caller asks
-/// how many payload bytes come next, moves them wherever it likes, and shows them here on the way.
+/// Decodes an aws-chunked body and checks its signatures. Does no I/O and buffers no payload: the caller gets the
+/// length of the next payload run, reads it anywhere, and passes it here for hashing.
 ///
 ///   while (!decoder.done())
 ///     if (decoder.payload_left() == 0) consumed = decoder.consume(bytes);
 ///     else                             decoder.payload(bytes.first(at most payload_left()));
 ///
-/// A chunk's signature is checked when its last byte has been shown, so what was read counts only once `done()`.
-/// Memory: one line of framing.
+/// A chunk's signature is checked after its last byte, so the payload is trusted only once `done()`. Memory: one line
+/// of framing.
 class AwsChunkedDecoder {
  public:
   struct Options {
     PayloadForm form = PayloadForm::streaming_unsigned_trailer;
     std::uint64_t decoded_length_bytes = 0;       ///< x-amz-decoded-content-length.
     std::optional<ChunkSeed> seed;                ///< For the signed forms.
-    std::vector<std::string> announced_trailers;  ///< x-amz-trailer, lower case. Only these may come, and all must.
+    std::vector<std::string> announced_trailers;  ///< x-amz-trailer, in lower case. Exactly these must arrive.
   };
   explicit AwsChunkedDecoder(Options options);
 
@@ -41,7 +41,7 @@ class AwsChunkedDecoder {
   Result<> payload(ByteView bytes);
   /// Everything has arrived and every signature, the length and the trailers were right.
   bool done() const { return state_ == State::done; }
-  /// The body has ended here: an error unless all that matters had arrived.
+  /// Call at the end of the body. Fails if a required part is missing.
   Result<> finish();
 
   /// Once done. Names in lower case.
@@ -72,7 +72,7 @@ class AwsChunkedDecoder {
   std::uint64_t chunk_left_bytes_ = 0;
   std::uint64_t decoded_bytes_ = 0;
   bool last_chunk_ = false;
-  std::string chunk_signature_;     // As the current chunk claims it.
+  std::string chunk_signature_;     // The current chunk's unverified signature.
   std::string previous_signature_;  // The link that the next signature covers.
   std::optional<Hasher> chunk_hash_;
   std::string canonical_trailer_;

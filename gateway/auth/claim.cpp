@@ -158,7 +158,7 @@ Error unsigned_headers(std::string names) {
 }
 
 Result<> check_signed_headers(const RequestToSign& request, std::string_view signed_headers) {
-  // Each header is looked for among them: the list is no longer than that of headers.
+  // Each header is searched for in this list, so it has the same limit as the headers.
   if (std::count(signed_headers.begin(), signed_headers.end(), ';') >= kSignedHeadersMax) return unsigned_headers({});
   if (!names(signed_headers, "host")) return unsigned_headers("host");
   std::string missing;
@@ -313,7 +313,7 @@ Result<PayloadClaim> read_payload_claim(const RequestToSign& request, Mechanism 
     return client_error(Errc::invalid_request, "Missing required header for this request: x-amz-content-sha256");
   }
   if (text == "UNSIGNED-PAYLOAD" || is_sha256_text(text)) return whole_payload_claim(request, text);
-  // Only a Signature V4 in the header begins a stream: the trailers of another would be anybody's.
+  // Streaming needs Signature V4 in the header. With other mechanisms the trailers would be unauthenticated.
   if (!needed && text.starts_with("STREAMING-")) {
     return client_error(Errc::access_denied, "A request signed like this can't have a streaming payload.");
   }

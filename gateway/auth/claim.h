@@ -31,8 +31,8 @@ Result<Mechanism> read_mechanism(const RequestToSign& request);
 /// Whether a failure of `read_mechanism` means that the request has no signature at all.
 bool is_unsigned(const Error& failure);
 
-/// Reads a Signature V4 and checks its form, its age and what it covers: the host header and every x-amz-* header sent.
-/// Not whether it is right. A signature in the header may name one of `services` instead of "s3".
+/// Parses a Signature V4 and checks its form, its age, and that it covers the host header and every x-amz-* header.
+/// Does not verify the signature. A signature in the header may name one of `services` instead of "s3".
 Result<SignatureClaim> read_claim(const RequestToSign& request, Mechanism mechanism, UnixMs now,
                                   std::span<const std::string_view> services = {});
 

@@ -69,7 +69,7 @@ bool is_hoisted(const Query::Parameter& parameter, Hoisting hoisting) {
          !is_one_of(kNeverHoisted, parameter.name);
 }
 
-/// A decoded parameter may hold bytes that no header has; in an answer they would begin a header of their own.
+/// A decoded parameter may contain bytes that are illegal in a header, and would allow header injection in a response.
 bool may_be_header(const Query::Parameter& parameter) {
   const bool named = std::all_of(parameter.name.begin(), parameter.name.end(), [](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||

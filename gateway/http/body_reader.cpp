@@ -120,7 +120,7 @@ Task<std::size_t> BodyReader::fill(MutableBytes into) {
       co_await boost::asio::post(boost::asio::use_awaitable);
     }
     if (finished_ || filled == into.size()) co_return filled;
-    // Payload goes where the handler wants it; a little room behind it takes the framing that follows.
+    // The payload goes directly to the handler's buffer. A small second buffer receives the framing after it.
     const MutableBytes rest = into.subspan(filled);
     const MutableBytes direct = rest.first(std::min<std::uint64_t>(payload_left(), rest.size()));
     const bool framing_follows = framing_.is_chunked() || aws_chunked_;

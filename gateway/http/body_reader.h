@@ -15,8 +15,8 @@
 
 namespace firn::gateway {
 
-/// The body of one request: takes the transfer coding and aws-chunked off, checks hash and signatures, and moves
-/// payload from the socket straight into the handler's memory. Only what was read ahead of it is copied once.
+/// One request's body. Decodes the transfer coding and aws-chunked, checks hash and signatures, and reads payload from
+/// the socket directly into the handler's memory. Only read-ahead bytes are copied, once.
 class BodyReader final : public RequestBody {
  public:
   /// The body as HTTP frames it.
@@ -36,7 +36,7 @@ class BodyReader final : public RequestBody {
   /// Whether reading on to the next request is possible and cheap: the client is not waiting for a 100 Continue that
   /// will never come, and little is left as far as is known.
   bool worth_draining() const;
-  /// Throws the rest away. False if it was too much or the connection ended; then only closing remains.
+  /// Discards the rest. False if it is too long or the connection ended, which must then be closed.
   boost::asio::awaitable<bool> drain(std::uint64_t bytes_max);
   /// Since when the handler has the first bytes waiting, for want of memory to read them into; never: `max`.
   SteadyTime awaits_memory_since() const { return awaits_memory_since_; }

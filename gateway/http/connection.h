@@ -17,11 +17,11 @@ using SteadyTime = std::chrono::steady_clock::time_point;
 inline boost::asio::mutable_buffer to_buffer(MutableBytes bytes) { return {bytes.data(), bytes.size()}; }
 inline boost::asio::const_buffer to_buffer(ByteView bytes) { return {bytes.data(), bytes.size()}; }
 
-/// Where thrown-away bytes go; one for all connections of a thread.
+/// The buffer for discarded bytes, shared by a thread's connections.
 MutableBytes discard_room();
 
-/// How long a peer may still keep us waiting inside a body: waiting spends it, bytes earn it back. So a slow but steady
-/// peer goes on, one that sends a byte now and then does not, and no time passes while it is our turn.
+/// The time that a peer may still stall within a body. Waiting spends it, and bytes replenish it. A slow but steady
+/// peer continues, and a trickling one times out. Time spent in the server does not count.
 class ProgressBudget {
  public:
   explicit ProgressBudget(std::chrono::seconds patience = limits::kProgressPatience,
@@ -42,7 +42,7 @@ class ProgressBudget {
   std::uint64_t bytes_per_second_min_;
 };
 
-/// One client's connection: its byte stream, what has been read ahead, and the deadline it is under.
+/// One client's connection: its byte stream, read-ahead buffer and deadline.
 ///
 /// Threads: the io thread that accepted it, the sweep of that thread included.
 class Connection {

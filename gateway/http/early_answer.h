@@ -15,7 +15,7 @@ namespace firn::gateway {
 /// Threads: the session's. Memory: one response head, and the document at the end.
 class EarlyAnswer {
  public:
-  /// A request has come: its client begins to wait.
+  /// Starts the timer for a new request.
   void reset(SteadyTime now);
   /// Whether the client has been without a byte for as long as it should be.
   bool due(SteadyTime now) const { return now - last_sign_ >= limits::kSilenceMax; }

@@ -42,7 +42,7 @@ class InputBuffer {
     FIRN_ASSERT(bytes <= capacity_ - end_);
     end_ += bytes;
   }
-  /// Gives back what an unusually large head took. Only when empty.
+  /// Releases the memory of an unusually large head, if the buffer is empty.
   void shrink() {
     if (capacity_ == limits::kInputInitialBytes || !empty()) return;
     capacity_ = limits::kInputInitialBytes;

@@ -27,13 +27,13 @@ inline constexpr std::size_t kTransferTrailerBytesMax = 8 * 1024;
 /// From a request's first byte to the end of its head.
 inline constexpr std::chrono::seconds kHeadDeadline{30};
 inline constexpr std::chrono::seconds kHandshakeDeadline{10};
-/// Longer than the 60 s after which the SDKs drop their idle connections, so that it is not us who drop one in use.
+/// Longer than the SDKs' 60 s idle timeout, so that the server does not close a connection that is being reused.
 inline constexpr std::chrono::seconds kIdleDeadline{90};
-/// How long a peer may stay silent inside a body it sends, or leave an answer unread; bytes moved earn it back at the
-/// rate below.
+/// How long a peer may stall while sending a body or reading a response. Transferred bytes replenish it at the rate
+/// below.
 inline constexpr std::chrono::seconds kProgressPatience{30};
-/// The same where it reads an object: engines keep a stream open while they work on what they have read, which S3 lets
-/// them do for some five minutes.
+/// The same for reading an object. Engines keep a stream open while they process it, which S3 allows for about five
+/// minutes.
 inline constexpr std::chrono::seconds kReaderPatience{300};
 inline constexpr std::uint64_t kProgressBytesPerSecondMin = 1024;
 /// Stricter limits on senders while upload or document memory is scarce: an idle sender may hold 3 MiB. The timeout is
@@ -41,7 +41,7 @@ inline constexpr std::uint64_t kProgressBytesPerSecondMin = 1024;
 /// rate.
 inline constexpr std::chrono::seconds kPatienceWhenShort{3};
 inline constexpr std::uint64_t kBytesPerSecondMinWhenShort = 4 * 1024;
-/// An upload that has waited so long for memory makes it short.
+/// Memory counts as scarce once an upload has waited this long for it.
 inline constexpr std::chrono::seconds kMemoryWaitMax{1};
 /// How often deadlines are looked at: one timer per thread, none per connection.
 inline constexpr std::chrono::seconds kSweepInterval{1};
@@ -55,10 +55,10 @@ inline constexpr std::uint64_t kTurnBytes = 4 * 1024 * 1024;
 /// 64 KiB chunks that is once per 48 MiB.
 inline constexpr std::uint64_t kFramingTurnBytes = 64 * 1024;
 
-/// A body nobody read is read to its end when that little is left, which costs less than a new connection.
+/// An unread body is drained if at most this much is left, which costs less than a new connection.
 inline constexpr std::uint64_t kDrainBytesMax = 1024 * 1024;
-/// Before a connection is closed on a client that is still sending, so much is thrown away: most clients read the
-/// answer only after their last byte. The largest part that SDKs send by default is 64 MiB.
+/// How much is discarded before closing on a client that is still sending. Most clients read the response only after
+/// their last byte. The largest default part size in the SDKs is 64 MiB.
 inline constexpr std::uint64_t kLingerBytesMax = 64 * 1024 * 1024;
 inline constexpr std::chrono::seconds kLingerDeadline{10};
 

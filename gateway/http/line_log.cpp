@@ -42,7 +42,7 @@ void append_escaped(std::string& out, std::string_view text) {
 /// The longest valid object path has 3,137 bytes with its key percent-encoded. Longer ones are rejected.
 constexpr std::size_t kFieldBytesMax = 4096;
 
-/// -1, and errno says why, when it can't be opened.
+/// Returns -1 and sets errno on failure.
 int open_file(const std::string& path) {
   constexpr mode_t kOwnerAndGroup = 0640;
   return ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kOwnerAndGroup);

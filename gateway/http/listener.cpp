@@ -219,7 +219,7 @@ void Listener::sweep_soon() {
     sweep_scheduled_ = false;
     if (failure) return;
     sweep();
-    sweep_soon();  // Until there is nobody left to wait for: an idle server does nothing.
+    sweep_soon();  // Only while there are sessions, so an idle server does no work.
   });
 }
 

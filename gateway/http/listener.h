@@ -31,8 +31,8 @@ class Listener {
   Listener(boost::asio::io_context& io, ServerContext& context, TlsContext* tls, ConsolePort* console = nullptr);
   ~Listener();
 
-  /// Fails while another process listens there. Asked once before the first `open`: listeners share their port, and
-  /// would share it with a second server of the same user too.
+  /// Fails if another process listens there. Call once before the first `open`: listeners share their port, and would
+  /// also share it with a second server of the same user.
   static Result<> check_free(const Endpoint& endpoint);
   /// Binds and listens; connections queue in the kernel until `start`.
   Result<> open(const Endpoint& endpoint);
@@ -43,7 +43,7 @@ class Listener {
   void start();
   /// Accepts no more, lets requests under way finish for `grace`, then cuts them; returns when all sessions have ended.
   boost::asio::awaitable<void> stop(std::chrono::milliseconds grace);
-  /// Ends what is past its deadline. The timer calls it; tests do so with a clock of their own.
+  /// Closes sessions that are past their deadline. Called by the timer, and by tests with their own clock.
   void sweep();
 
  private:

@@ -16,7 +16,7 @@ using boost::beast::iequals;
 
 Error malformed_head(const char* what) { return client_error(Errc::bad_request, what); }
 
-/// RFC 9112 asks servers to forgive an empty line before the request line; a client that sends many plays with us.
+/// RFC 9112 asks servers to ignore an empty line before the request line. Many such lines are abuse.
 constexpr std::size_t kLeadingLinesMax = 2;
 
 bool has_token(const Fields::value_type& line, std::string_view token) {

@@ -17,7 +17,7 @@ class RequestMetrics {
   explicit RequestMetrics(MetricRegistry& registry);
 
   struct Outcome {
-    std::string_view operation;  ///< As S3 spells it; lives for ever.
+    std::string_view operation;  ///< The S3 name, in static storage.
     unsigned status = 200;
     std::uint64_t received_bytes = 0;
     std::uint64_t sent_bytes = 0;
@@ -37,7 +37,7 @@ class RequestMetrics {
   struct Row;
   Row& row(std::string_view operation);
 
-  const std::uint64_t id_;  ///< Unique in this process: what threads cache their rows under.
+  const std::uint64_t id_;  ///< Unique in the process. The key of the per-thread row caches.
   MetricRegistry& registry_;
   Counter& received_bytes_;
   Counter& sent_bytes_;

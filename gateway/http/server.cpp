@@ -46,7 +46,7 @@ class HttpServer final : public Server {
  public:
   HttpServer(Parts parts, Options options)
       : runtime_(parts.runtime),
-        credentials_(parts.root.access_key, parts.root.secret_key),  // Nobody's, if empty, until `serve`.
+        credentials_(parts.root.access_key, parts.root.secret_key),  // If empty, matches no request until `serve`.
         request_metrics_(metrics()),
         context_{.options = std::move(options),
                  .protocol = {route, error_reply},
@@ -150,7 +150,7 @@ class HttpServer final : public Server {
     for (std::size_t i = first_thread(); i < runtime_.io_threads(); ++i) {
       auto listener = std::make_unique<Listener>(runtime_.io(i), context_, tls_.get());
       if (auto bound = listener->open({address, port_}); !bound) return bound;
-      port_ = listener->port();  // The first one's choice, if it was the kernel's, is everybody's.
+      port_ = listener->port();  // All listeners use the port that the first one got.
       all.push_back(listener.get());
       opened.push_back(std::move(listener));
     }

@@ -38,7 +38,7 @@ struct ServerContext {
   objects::Store* store = nullptr;
   RequestMetrics& metrics;
   AccessLog* access_log = nullptr;  ///< Null when off.
-  std::string host_id;              ///< x-amz-id-2: the same for every answer of this process.
+  std::string host_id;              ///< x-amz-id-2: the same in every response of this process.
   std::atomic<std::size_t> connections{0};
   DocumentMemory documents = {};
   /// For bodies that are read before their sender is authenticated, so that they cannot starve the others.
@@ -52,7 +52,7 @@ struct ServerContext {
   LifecycleCache lifecycle = LifecycleCache(options.lifecycle_day);
   /// When a thread's sweep last saw an upload that waits for memory.
   std::atomic<std::chrono::steady_clock::time_point> memory_awaited = {};
-  std::atomic<bool> serving{true};  ///< Before, only health and metrics are answered.
+  std::atomic<bool> serving{true};  ///< Until then, only health and metrics are served.
   bool root_known = true;           ///< Also before `serving`, so that an administrator can see why startup waits.
   AdminHandler* startup = nullptr;
   std::atomic<const ConsolePort*> console{nullptr};  ///< Set once the console listens.

@@ -23,12 +23,12 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kMalformed = "Malformed";  // The operation of what is no request.
+constexpr std::string_view kMalformed = "Malformed";  // The operation name for an unparsable request.
 constexpr std::string_view kUnrouted = "Unknown";
 constexpr std::string_view kConsoleApi = "/api/";
 constexpr unsigned kFirstError = 400;
 constexpr unsigned kFirstServerError = 500;
-constexpr unsigned kStatusNotImplemented = 501;  // Says something of the request, not of the server.
+constexpr unsigned kStatusNotImplemented = 501;  // Caused by the request, and not a server fault.
 
 /// Ids unique enough to find one request in a log: a random start per thread, then SplitMix64.
 std::uint64_t next_request_number() {
@@ -85,7 +85,7 @@ boost::asio::awaitable<void> Session::run() {
     const HeadOutcome head = co_await read_head();
     usable = head != HeadOutcome::ended && co_await answer(head);
     if (!usable || connection_.input().empty()) continue;
-    // A client that does not wait for its answers lets the thread's other sessions go on between them.
+    // Yield to the thread's other sessions between pipelined requests.
     co_await boost::asio::post(boost::asio::use_awaitable);
     usable = !connection_.was_cut();
   }
@@ -172,7 +172,7 @@ boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) 
     reply = failure_reply(begun.error());
   }
   request_.may_take_long = false;  // From here on `send` alone writes.
-  connection_.input().shrink();    // The client may take its time over the answer.
+  connection_.input().shrink();    // The client may read the response slowly.
   keep_alive_ = reusable();
   const bool sent = co_await send(std::move(reply));
   move_to_end_of(sessions_.waiting);
@@ -328,7 +328,7 @@ Reply Session::failure_reply(const Error& failure, bool unauthenticated) {
   return reply;
 }
 
-/// One a minute of each operation and error: a store that is full refuses thousands a second for one reason.
+/// Logs once a minute per operation and error. A full store rejects thousands of requests a second for one reason.
 void Session::log_refusal(const Error& failure) {
   const std::string_view code = to_string(failure.code);
   const auto left_out = context_.refusals.due(fmt::format("{} {}", operation_, code), context_.clock.steady_now());
@@ -399,7 +399,7 @@ boost::asio::awaitable<bool> Session::send_rest(ReplyBody& stream) {
     const auto run = co_await stream.next();
     const bool fits = run && !run->empty() && run->size() <= stream.length_bytes() - sent_bytes_;
     if (!fits) {
-      // The head has promised other bytes. Only an early end tells the client that these are not all.
+      // The head is already sent. Only closing early shows the client that the body is incomplete.
       log::error("{} {} {}: cut after {} bytes: {}", request_.request_id, operation_, logged(request_.raw_path),
                  sent_bytes_, run ? "the body has not the length it said" : run.error().detail);
       connection_.cut();
@@ -432,7 +432,7 @@ boost::asio::awaitable<bool> Session::send_open_ended(Reply& reply) {
 
 boost::asio::awaitable<void> Session::linger() {
   connection_.transport().end_sending();
-  idle_ = true;  // The answer is out.
+  idle_ = true;  // The response is sent.
   const SteadyTime deadline = context_.clock.steady_now() + limits::kLingerDeadline;
   const MutableBytes room = discard_room();
   std::uint64_t discarded = 0;

@@ -33,7 +33,7 @@ struct Sessions {
   SessionList waiting;  ///< Awaiting a signed request, oldest first: idle, slow or unauthenticated clients.
 };
 
-/// One connection's requests, one after the other: head, signature, operation, answer.
+/// Serves one connection's requests in order: head, signature, operation, response.
 ///
 /// Threads: the io thread that accepted the connection, for life.
 /// Memory: the read buffer (limits::kHeadBytesMax at most) and what the operation under way holds.
@@ -48,7 +48,8 @@ class Session : public SessionHook {
   /// Serves until the client disconnects or misbehaves, or the server ends the session. Never throws.
   boost::asio::awaitable<void> run();
 
-  /// Called by the thread's sweep: ends the connection if its peer is late, and answers early if we are.
+  /// Called by the thread's sweep. Closes the connection if the peer has timed out, and starts an early response if the
+  /// operation is slow.
   void sweep(SteadyTime now, bool memory_is_short);
   /// Whether an upload is held up for want of memory.
   bool awaits_memory(SteadyTime now) const {
@@ -62,7 +63,7 @@ class Session : public SessionHook {
   enum class HeadOutcome : std::uint8_t { complete, malformed, ended };
 
   boost::asio::awaitable<HeadOutcome> read_head();
-  /// Answers one request. False when the connection can't be used again.
+  /// Serves one request. False if the connection cannot be reused.
   boost::asio::awaitable<bool> answer(HeadOutcome head);
   /// `begun` is the result of `begin_request`.
   boost::asio::awaitable<bool> respond(HeadOutcome head, Result<> begun);
@@ -136,7 +137,7 @@ class Session : public SessionHook {
   std::uint64_t sent_bytes_ = 0;
   bool is_console_api_ = false;  // The path began with /api/, which `request_` no longer shows.
   bool keep_alive_ = true;
-  bool idle_ = false;  // Between requests: nothing is lost if the connection goes.
+  bool idle_ = false;  // Between requests, when closing loses nothing.
   bool finishing_ = false;
 };
 

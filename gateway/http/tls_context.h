@@ -15,9 +15,9 @@
 
 namespace firn::gateway {
 
-/// The server's certificate and TLS settings: version 1.2 or newer, HTTP/1.1 by ALPN. Follows its files: a new
-/// certificate serves the connections that come after it, older ones go on. Says until when it is valid, in the log and
-/// as a metric, and warns once a day from two weeks before.
+/// The server's certificate and TLS settings: version 1.2 or newer, HTTP/1.1 by ALPN. Reloads changed files for new
+/// connections, without affecting existing ones. Reports the expiry in the log and as a metric, and warns daily in the
+/// last two weeks.
 ///
 /// Threads: any io thread. The files are polled, and read, by the thread that accepts a connection.
 class TlsContext {

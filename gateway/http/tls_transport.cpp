@@ -72,7 +72,7 @@ class TlsTransport final : public Transport {
     BIO* bio = BIO_new(socket_method());
     if (ssl_ == nullptr || bio == nullptr) {
       BIO_free(bio);
-      return;  // Out of memory: `handshake` says that it failed.
+      return;  // Out of memory. `handshake` reports the failure.
     }
     BIO_set_data(bio, &wire_);
     BIO_set_init(bio, 1);

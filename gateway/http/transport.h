@@ -43,8 +43,8 @@ class Transport {
   virtual IoResult try_read(const ReadInto& into) = 0;
   /// `more` follows at once: the network may wait for it to send fuller packets.
   virtual IoResult try_write(const WriteFrom& from, bool more) = 0;
-  /// Waits until there is something to read, and reads it. Never would_block. Goes by way of the event loop also when
-  /// it need not wait: a peer that sends without end leaves the thread to others.
+  /// Waits for data and reads it. Never would_block. Always passes through the event loop, so that a fast sender cannot
+  /// monopolise the thread.
   virtual boost::asio::awaitable<IoResult> read(ReadInto into) = 0;
   /// After a write that would block: waits until it may not. False when the connection is gone.
   virtual boost::asio::awaitable<bool> wait_to_write() = 0;

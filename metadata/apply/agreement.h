@@ -13,7 +13,7 @@ namespace firn::metadata {
 /// The state that a group adopts to be consistent with the others after each has lost different changes
 /// (groups/agree.h).
 struct Agreement {
-  std::optional<MapRecord> map;   ///< The cluster's, in place of the group's.
+  std::optional<MapRecord> map;   ///< The cluster's map, which replaces the group's.
   std::uint64_t next_bucket = 0;  ///< No bucket is made with a lower number.
   std::vector<Bucket> buckets;    ///< With their new names. For other groups' buckets, only the name is stored.
 };

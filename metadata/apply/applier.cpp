@@ -67,7 +67,8 @@ Result<Outcome> Applier::apply_command(std::uint64_t index, std::string_view ent
   next.applied_index = index;
   const bool resets_time = command.resets_time && is_too_far_ahead(next.time_ms, command.time_ms);
   next.time_ms = resets_time ? command.time_ms : std::max(next.time_ms, command.time_ms);
-  // The first command of a level says that all nodes know it. A typed command never raises the level that it needs.
+  // The first command of a level implies that all nodes support it. A typed command never raises the level that it
+  // needs.
   const bool may_raise = !std::holds_alternative<TypedCommand>(command.operation);
   if (may_raise) next.feature_level = std::max(next.feature_level, command.feature_level);
   const Progress refused = next;

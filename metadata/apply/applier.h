@@ -37,8 +37,7 @@ struct Outcome {
 /// Threads: one.
 class Applier {
  public:
-  /// Reads where `state`, that of `group`, stands. Errc::unsupported_version where its feature level is above
-  /// `known_level`.
+  /// Loads the progress of `group` from `state`. Errc::unsupported_version if its feature level is above `known_level`.
   static Result<Applier> open(const Reader& state, GroupId group = {}, std::uint32_t known_level = kFeatureLevel);
 
   /// Applies the entry at `index`, which must follow the previous one. `changes`, an empty overlay on the state,

@@ -12,8 +12,8 @@ Result<bool> has_row(const Reader& state, Family family, const std::string& key)
   return state.get(family, key, ignored);
 }
 
-/// The shards of `extent` that no drive of today holds: those the writer left out, and those whose drive was replaced
-/// since the epoch it was written under. Errc::stale_epoch when that epoch is not known any more.
+/// The shards of `extent` that are on no current drive: those that the writer skipped, and those whose drive was
+/// replaced since the extent's epoch. Errc::stale_epoch if that epoch is no longer recorded.
 Result<std::uint32_t> missing_today(const Context& context, const NewExtent& extent) {
   const Sets::Now* const now = context.sets.find(extent.set);
   const auto stale = [&] {

@@ -11,7 +11,7 @@
 namespace firn::metadata {
 namespace {
 
-/// As many as AWS allows without asking. All of them are kept in memory.
+/// AWS's default quota. All buckets are kept in memory.
 constexpr std::uint64_t kBucketsMax = 10'000;
 /// Rows of feature level 2 that go with the deletion itself. Any others are swept.
 constexpr std::uint32_t kRowsDroppedAtOnce = 100;

@@ -5,9 +5,10 @@
 namespace firn::metadata {
 namespace {
 
-/// One being used, one or two draining; more means that a gateway does not close what it leaves.
+/// Normally one is in use and one or two are draining. Many more mean that a gateway leaks leases.
 constexpr std::size_t kLeasesPerGatewayMax = 64;
-/// A commit comes minutes after its first shard at most, and a set's members change by hand or by a drive's failure.
+/// A commit follows its first shard within minutes, and a set's members change only by operator action or drive
+/// failure.
 constexpr std::size_t kEpochsKept = 16;
 
 Result<std::vector<LeaseId>> leases_of(const Context& context, const Uuid& gateway) {
@@ -39,7 +40,7 @@ const SetRecord* find(const MapRecord& map, SetId id) {
   return found == map.sets.end() ? nullptr : &*found;
 }
 
-/// That a set's epoch never falls, and that it rises when other drives hold its shards.
+/// Checks that a set's epoch never decreases, and that it increases when its drives change.
 Result<> check_set(const MapRecord& before, const MapRecord& after, const SetRecord& set) {
   const auto invalid = [&](std::string_view why) {
     return error(Errc::invalid_argument, "set " + std::to_string(set.id.value) + ": " + std::string(why));
@@ -92,7 +93,7 @@ Result<> forget_newcomers(Context& context, const std::string& key, const std::v
   return {};
 }
 
-/// Records who holds the set's shards under its epoch, and forgets epochs long gone.
+/// Records the set's drives for its epoch, and drops old epochs.
 Result<> remember_epoch(Context& context, const MapRecord& before, const MapRecord& after, const SetRecord& set) {
   const std::string prefix = keys::set_history_prefix(set.id);
   std::vector<std::string> kept;

@@ -39,7 +39,7 @@ Result<Parts> load_parts(const Context& context, const Uuid& upload) {
   return parts;
 }
 
-/// Whether both are kept as the same bytes. That is all that an earlier release compares, and replicas decide alike.
+/// Whether both have the same stored bytes. An earlier release compares only those, and all replicas must agree.
 bool are_alike(const Checksum& wanted, const Checksum& stored) {
   const bool plain = !number_is_in_value(wanted.algorithm) && !number_is_in_value(stored.algorithm);
   return wanted.value == stored.value && (plain || wanted.algorithm == stored.algorithm);

@@ -126,8 +126,8 @@ Result<> free_unless_held(Context& context, const Slice& slice) {
   return other ? Result<>() : free_extent(context, slice);
 }
 
-/// A pack has up to a thousand holders, which mostly go oldest first. A search from the first one would step over all
-/// that were deleted before.
+/// A pack has up to a thousand references, usually dropped oldest first. A search from the start would step over all
+/// their tombstones.
 Result<bool> has_later_holder(const Reader& state, const ExtentId& extent, const std::string& holder_key) {
   const auto cursor = state.scan(Family::extents, holder_key, end_of_prefix(keys::holders_prefix(extent)));
   TRY(cursor->status());

@@ -26,16 +26,16 @@ Result<> hold(Context& context, const Holder& holder, const std::vector<Slice>& 
 /// unreferenced inline body is deleted.
 Result<> release(Context& context, const Holder& holder, const std::vector<Slice>& slices);
 
-/// The same for the parts of one upload, in this order. Where many share extents, who else holds one is looked up once.
+/// The same for the parts of one upload, in order. A shared extent's other references are looked up only once.
 struct HeldSlices {
   Holder holder;
   std::vector<Slice> slices;
 };
 Result<> release_parts(Context& context, const std::vector<HeldSlices>& parts);
 
-/// Adds shards to what is missing of an extent. Extents without a holder are left alone.
+/// Marks shards of an extent as missing. Ignores unreferenced extents.
 Result<> add_missing(Context& context, const ExtentId& extent, std::uint32_t shards);
-/// Takes shards from it; the row goes when none is left. Errc::stale_epoch when the set has another epoch than that.
+/// Clears missing marks, and deletes the row when none is left. Errc::stale_epoch if the set's epoch differs.
 Result<> take_missing(Context& context, const GoodShards& good);
 
 /// Any one reference row of the extent. Nothing if it is unreferenced.

@@ -15,7 +15,7 @@ class Fences {
   static Result<Fences> load(const Reader& state);
 
   bool refuses(const Origin& origin) const;
-  /// Proposals of the origin's member before `origin` are refused from now on.
+  /// Rejects, from now on, the proposals that the origin's member made before `origin`.
   void raise(const Origin& origin, KeyValues& changes);
 
  private:

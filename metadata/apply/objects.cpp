@@ -93,7 +93,7 @@ Answer apply(Context& context, PutObject&& put) {
 /// Slices that one deletion lets go before it leaves the other keys to the next: two objects of the most parts.
 constexpr std::size_t kReleasedSlicesMax = 20'000;
 
-/// Answers for the first keys only when they had so much to let go that the rest would make too large a batch.
+/// Handles only the first keys if they release so much that the rest would make the batch too large.
 Answer apply(Context& context, DeleteObjects&& remove) {
   read_ahead(context, remove);
   std::vector<Deleted> all;

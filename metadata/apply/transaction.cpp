@@ -21,7 +21,7 @@ class MergedCursor final : public Cursor {
       if (base_->valid() && base_->key() == change_->first) base_->next();
       ++change_;
     } else {
-      // Changes made while walking may have come in behind the iterator.
+      // Changes made during the scan may have been inserted behind the iterator.
       const std::string key(base_->key());
       base_->next();
       change_ = changes_.upper_bound(key);

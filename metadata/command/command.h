@@ -20,20 +20,20 @@ struct CreateBucket {
 };
 struct DeleteBucket {
   std::string name;
-  BucketId id = {};  ///< That one alone; 0: whichever has the name.
+  BucketId id = {};  ///< Deletes only this bucket. 0: any bucket with the name.
 };
 /// Group 0 only: assigns the name to a bucket of another group.
 struct AssignBucket {
   std::string name, location;
   GroupId group;
-  BucketId instead_of;  ///< The bucket that has the name and never will be; 0: none has it.
+  BucketId instead_of;  ///< The bucket that has the name but will never be created. 0: none.
 };
 /// Group 0 only: releases the name of a deleted bucket.
 struct ForgetBucket {
   std::string name;
   BucketId id;
 };
-/// Drops what uploads of a deleted bucket still hold, at most `limit` parts and uploads.
+/// Drops at most `limit` leftover parts and uploads of a deleted bucket.
 struct SweepBucket {
   BucketId bucket;
   std::uint32_t limit = 0;
@@ -106,7 +106,7 @@ struct Command {
 };
 
 std::string encode_command(Command command);
-/// Errc::unsupported_version for a version or feature level above ours; corrupt for what no proposer of ours writes.
+/// Errc::unsupported_version for a newer version or feature level; corrupt for values that Firn never proposes.
 Result<Command> decode_command(std::string_view entry, std::uint32_t known_level = kFeatureLevel);
 
 }  // namespace firn::metadata

@@ -78,7 +78,7 @@ void PosixFile::close() {
 }
 
 Result<PosixFile> PosixFile::open(const std::filesystem::path& path, int flags) {
-  constexpr int kMode = 0600;  // Object names and small bodies are nobody else's business.
+  constexpr int kMode = 0600;  // Object names and inline bodies are private.
   struct Opened {
     std::shared_ptr<const Descriptor> file;
     int failure = 0;

@@ -15,7 +15,7 @@ namespace firn::metadata {
 
 /// An open file or directory. Calls that can hang on a drive fail with Errc::io_error after kDrivePatience.
 ///
-/// Threads: any; reads and writes name their place.
+/// Threads: any; reads and writes take an explicit offset.
 class PosixFile {
  public:
   PosixFile() = default;
@@ -23,12 +23,12 @@ class PosixFile {
   PosixFile(PosixFile&& other) noexcept = default;
   PosixFile& operator=(PosixFile&& other) noexcept;
 
-  /// `flags` as open(2) takes them; O_CLOEXEC is added. With O_DIRECT, falls back to buffered where it is refused.
+  /// `flags` as in open(2), plus O_CLOEXEC. Falls back to buffered I/O if O_DIRECT is rejected.
   static Result<PosixFile> open(const std::filesystem::path& path, int flags);
 
   bool is_open() const { return file_ != nullptr; }
   Result<> write_all(std::uint64_t offset_bytes, ByteView bytes);
-  /// How much was there, up to the whole span.
+  /// Returns the number of bytes read, which may be short.
   Result<std::size_t> read_some(std::uint64_t offset_bytes, MutableBytes bytes) const;
   /// The same from the page cache alone: Errc::cancelled where that would have to wait for the drive.
   Result<std::size_t> read_cached(std::uint64_t offset_bytes, MutableBytes bytes) const;
@@ -46,7 +46,7 @@ class PosixFile {
   void close();
 
  private:
-  /// Shared with calls that nobody waits for any more.
+  /// Shared with abandoned calls.
   struct Descriptor;
   explicit PosixFile(std::shared_ptr<const Descriptor> file) : file_(std::move(file)) {}
   std::shared_ptr<const Descriptor> file_;
@@ -59,10 +59,10 @@ inline constexpr std::chrono::seconds kStallPatience{300};
 
 struct CopiesOptions {
   std::size_t enough = 1;  ///< This many calls must succeed before the others can be abandoned.
-  /// Whether the call at this index has a whole copy: others don't count.
+  /// Whether the call at this index is for a complete copy. Other calls do not count.
   std::function<bool(std::size_t)> is_whole = [](std::size_t) { return true; };
-  std::chrono::milliseconds patience = kDrivePatience;  ///< With the others, from then on.
-  std::chrono::seconds stall = kStallPatience;          ///< With all.
+  std::chrono::milliseconds patience = kDrivePatience;  ///< The timeout for the rest, once enough have succeeded.
+  std::chrono::seconds stall = kStallPatience;          ///< The timeout if all calls stall.
 };
 /// Runs one call per copy concurrently. A call that times out fails with Errc::io_error but keeps running, so each must
 /// own everything that it uses.

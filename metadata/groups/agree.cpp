@@ -81,7 +81,7 @@ class Names {
   }
 
  private:
-  /// The one it was given before, where only group 0 has heard of it.
+  /// Reuses a name from an earlier attempt that only group 0 recorded.
   std::string new_name(const Bucket& bucket) const {
     const auto before = std::ranges::find_if(assigned_, [&bucket](const auto& assigned) {
       return assigned.second == bucket.id && assigned.first != bucket.name;

@@ -17,10 +17,10 @@ namespace {
 /// The node is the only voter.
 constexpr std::chrono::milliseconds kTick{10};
 constexpr std::uint32_t kElectionTicks = 5;
-/// For as much of a log as is ever kept.
+/// Enough to apply the largest retained log.
 constexpr std::chrono::minutes kApplyPatience{30};
 
-/// There is nobody to talk to.
+/// A transport without peers.
 class NoPeers final : public RaftTransport {
  public:
   void attach(RaftEndpoint&) override {}

@@ -40,7 +40,7 @@ Result<bool> fit_together(const std::vector<const Reader*>& groups) {
   return true;
 }
 
-/// All of it on one thread: the states' locks belong to the one that took them.
+/// Runs on one thread, because the states' locks belong to the thread that took them.
 Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
   // Group 0 first: a change that it records was made in the other groups earlier.
   std::vector<std::unique_ptr<LocalNode::HeldState>> held;

@@ -8,8 +8,8 @@
 
 namespace firn::metadata {
 
-/// Whether states of all groups, taken one after another from group 0 on, are those of one cluster: all have the same
-/// map, and every bucket has its name. A bucket that came, or a drive that went, in between makes it false.
+/// Whether the groups' states, captured in order from group 0, are consistent: all have the same map, and every bucket
+/// has its name. A bucket creation or a map change between the captures makes it false.
 Result<bool> fit_together(const std::vector<const Reader*>& groups);
 
 /// Node::restore_cluster. Groups that the backup has not, where `options` have more, begin without buckets.

@@ -26,7 +26,7 @@ class GroupMap {
  private:
   const std::size_t groups_;
   const std::function<void(const MapRecord&)> changed_;
-  mutable std::mutex mutex_;            ///< Guards what follows, and is held while `changed_` is called.
+  mutable std::mutex mutex_;            ///< Guards the fields below, and is held while `changed_` is called.
   std::map<GroupId, MapRecord> known_;  ///< The map of each group that has one.
   std::uint64_t counting_ = 0;          ///< The version last passed to `changed`.
 };

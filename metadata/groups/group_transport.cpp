@@ -11,10 +11,10 @@
 namespace firn::metadata {
 namespace {
 
-/// Takes the place of the version that a message of group 0 begins with.
+/// Replaces the version byte that starts a message of group 0.
 constexpr char kGroupMessage = 2;
 static_assert(kGroupMessage != kClusterMessageVersion);
-/// Behind the group in the name of a snapshot; no name has it.
+/// Follows the group in a snapshot's name. No plain name contains it.
 constexpr char kNameMark = '-';
 
 std::string with_group(GroupId group, std::string_view message) {
@@ -25,7 +25,7 @@ std::string with_group(GroupId group, std::string_view message) {
 
 }  // namespace
 
-/// The transport as one group has it.
+/// One group's view of the transport.
 class GroupTransport::Lane final : public RaftTransport {
  public:
   Lane(GroupTransport& all, GroupId group) : all_(all), group_(group) {}

@@ -1,4 +1,4 @@
-// Buckets: their names are group 0's affair, all else is that of the group they were assigned to.
+// Bucket routing: group 0 stores the names, and each bucket's own group stores everything else.
 #include <algorithm>
 #include <limits>
 
@@ -8,7 +8,7 @@
 namespace firn::metadata {
 namespace {
 
-/// Each further one means that the name, or its number, was taken by somebody else in the moment before.
+/// Each retry means that a concurrent request took the name or its id.
 constexpr int kRoutingAttemptsMax = 10;
 
 }  // namespace

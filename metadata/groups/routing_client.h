@@ -9,8 +9,8 @@ namespace firn::metadata {
 
 struct CreateReplica;
 
-/// The client of a cluster with several metadata groups (decision 0015): asks the group whose bucket, extent or lease
-/// it is, group 0 about names and configuration, and puts together what all have.
+/// The client for several metadata groups (decision 0015). Routes each request to the group of its bucket, extent or
+/// lease, sends names and configuration to group 0, and merges results from all groups.
 ///
 /// Changing the cluster map returns once every group has it. So does reading it, which updates groups that are behind.
 class RoutingClient final : public Client {
@@ -80,7 +80,7 @@ class RoutingClient final : public Client {
   }
   Task<UploadPage> list_uploads(UploadQuery query) override { return of(query.bucket).list_uploads(std::move(query)); }
 
-  /// Leases of group 0; those of others are had from `group`.
+  /// Group 0's leases. Use `group` for the others.
   Task<LeaseId> register_gateway(const Uuid& gateway) override { return first().register_gateway(gateway); }
   Task<LeaseId> rotate_lease(const Uuid& gateway, LeaseId closing) override {
     return first().rotate_lease(gateway, closing);
@@ -92,7 +92,7 @@ class RoutingClient final : public Client {
     return first().put_config(std::move(name), std::move(value));
   }
 
-  /// The free queue of group 0; those of others are had from `group`.
+  /// Group 0's free queue. Use `group` for the others.
   Task<std::vector<FreedExtent>> list_freed(std::uint64_t after, std::size_t limit) override {
     return first().list_freed(after, limit);
   }

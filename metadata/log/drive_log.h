@@ -14,7 +14,7 @@ class DriveLog : public ReplicatedLog {
  public:
   /// Begins to take proposals.
   virtual void start(Sink sink) = 0;
-  /// A stop is near: what waits for others is not waited for any longer than it must.
+  /// Prepares for a stop by shortening all waits for other nodes.
   virtual void expect_stop() {}
   /// Stops the log's threads. Pending requests fail with Errc::cancelled.
   virtual void stop() = 0;

@@ -28,7 +28,7 @@ Result<> SingleNodeLog::copy_slot(const LogSlot& slot, LogDirectory& to) const {
   Buffer header(kPageBytes);
   write_file_header(slot.file, set_.record().identity, header.span());
   TRY(to.write(slot.number, 0, header.view()));
-  // Held as long as they are read from: the log thread lets go of one that fails meanwhile.
+  // Keep references while reading: the log thread drops a member that fails.
   const std::vector<Member> members = [this] {
     const std::lock_guard lock(mutex_);
     return members_;
@@ -70,7 +70,7 @@ Result<> SingleNodeLog::join(Member member) {
   return on_log_thread([&] { return attach(member, copied); });
 }
 
-/// The rest, with the log at rest: what was written since the copy began, then membership.
+/// Finishes a join with the log paused: copies the writes made since the copy began, then records the membership.
 Result<> SingleNodeLog::attach(const Member& member, std::map<std::uint32_t, Copied>& copied) {
   forget_lost_members();
   std::vector<LogSlot> used, free;

@@ -10,7 +10,7 @@ namespace firn::metadata {
 
 /// Reads one log file's batches from the first member that has a sound copy of each.
 ///
-/// Threads: one. Memory: a read-ahead buffer for each member that was asked.
+/// Threads: one. Memory: a read-ahead buffer for each member that was read.
 class LogReader {
  public:
   /// `members` must outlive the reader.
@@ -19,13 +19,13 @@ class LogReader {
   struct Found {
     ByteView pages;  ///< The entire batch. Valid until the next call.
     Batch batch;
-    std::vector<std::size_t> unsound;  ///< Members, by position, that were asked and have no sound copy.
+    std::vector<std::size_t> unsound;  ///< The positions of members that were read and have no valid copy.
   };
   /// The batch at `position`, which must begin at `index` or later. Nothing if no member has a valid copy. Reads all
   /// members if the batch extends beyond entry `covered`, and otherwise stops at the first that has it.
   Result<std::optional<Found>> next(std::uint64_t index, std::uint64_t covered);
-  /// Whether a sound batch that begins at `index` or later lies beyond `position`: the log did not end there, it is
-  /// damaged.
+  /// Whether a valid batch from `index` on exists beyond `position`, which means that the log is damaged and did not
+  /// end there.
   Result<bool> batch_beyond(std::uint64_t index);
 
   std::uint64_t position() const { return position_; }

@@ -82,8 +82,8 @@ Result<> LogSet::find(const Options& options) {
   return {};
 }
 
-/// Fewer drives than before are named, and all are there: the others were retired while this node was down. More are
-/// there than before: one that was left out is named again.
+/// If fewer drives are configured and all are present, the others were retired while this node was down. If more are
+/// present, an omitted drive is configured again.
 void LogSet::settle_count(std::size_t named) {
   const bool fewer = named < record_.drives && living_.size() == named;
   count(fewer ? named : std::max<std::size_t>(record_.drives, living_.size()));
@@ -243,7 +243,8 @@ Result<> LogSet::retire(DriveIndex drive) {
     // At least the number of live drives: a start that did not list the drive may already have removed it from n.
     count(std::max<std::size_t>({record_.drives - std::size_t{1}, living_.size(), 1}));
     TRY(write(failed));
-    // Its own record says so as well: a start without the others must not take it for a member. It may be dead.
+    // Update the drive's own record too, so that a start without the others does not treat it as a member. It may be
+    // dead.
     if (living) (void)write_log_set(living.mapped(), record_);
     return {};
   });

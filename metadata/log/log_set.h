@@ -26,9 +26,9 @@ struct LogSetRecord {
   std::uint64_t incarnation = 0;
   Uuid identity;
   std::vector<DriveIndex> members;  ///< Rising.
-  /// In their order. n no longer counts them; where one is named again, it is left alone.
+  /// Sorted. They no longer count towards n, and are ignored if configured again.
   std::vector<DriveIndex> retired;
-  /// The membership of several groups is being forced: until that is done nobody may start.
+  /// A forced membership change of several groups is in progress, and blocks startup.
   bool forcing = false;
 
   bool has(DriveIndex drive) const;
@@ -62,10 +62,10 @@ class LogSet {
   /// Finds the record that counts, or begins formatting. Changes nothing on drives that were formatted before.
   static Result<std::unique_ptr<LogSet>> open(Options options);
 
-  /// Formatting has begun and not ended: log and state begin empty.
+  /// Formatting is unfinished, so log and state start empty.
   bool fresh() const { return fresh_; }
-  /// The last start may have been on drives alone that are not there now: then log and state here are older than what
-  /// was acknowledged. Until `begin` or `outrank`.
+  /// Whether the last start may have used only drives that are now absent. Log and state could then miss acknowledged
+  /// writes. Cleared by `begin` or `outrank`.
   bool perhaps_old() const { return perhaps_old_; }
   /// The first record of this process: the members that are left, and a new incarnation.
   Result<> begin(const std::vector<DriveIndex>& members);
@@ -85,8 +85,8 @@ class LogSet {
   /// Reports a returned or replaced drive. It receives the record and may then become a member. This is deferred while
   /// the local log may be stale.
   Result<> returned(Drive drive);
-  /// Takes a drive out for good: later starts do without it. Nothing changes when that was done before.
-  /// Errc::durability_unavailable while no other has log and state.
+  /// Removes a drive permanently, so that later starts do not need it. Idempotent. Errc::durability_unavailable while
+  /// no other drive has log and state.
   Result<> retire(DriveIndex drive);
 
   LogSetRecord record() const;
@@ -110,14 +110,14 @@ class LogSet {
   /// Records `record_` under the next number. Failing drives are taken out too. Holds the lock.
   Result<> write(Failed& failed);
   void report(const Failed& failed);
-  /// Has `work` change the set under the lock, and tells without it of the drives that failed.
+  /// Runs `work` under the lock, then reports failed drives without it.
   template <class Work>
   Result<> change(Work work);
 
   mutable std::mutex mutex_;
   LogSetRecord record_;
   std::map<DriveIndex, std::filesystem::path> living_;
-  std::map<DriveIndex, std::filesystem::path> late_;  ///< To live from `outrank` on.
+  std::map<DriveIndex, std::filesystem::path> late_;  ///< Drives that become live at `outrank`.
   const std::uint16_t losses_;
   bool fresh_ = false;
   bool perhaps_old_ = false;

@@ -13,7 +13,7 @@ class LogSizes {
  public:
   /// The log has the entries after `before` up to `last`, and nothing more is known of them than their sum.
   void begin(std::uint64_t before, std::uint64_t last, std::uint64_t bytes);
-  /// Entries up to `last` have come.
+  /// Counts new entries up to `last`.
   void add(std::uint64_t last, std::uint64_t bytes);
   /// Entries before `first` have gone.
   void cut_before(std::uint64_t first);
@@ -21,15 +21,15 @@ class LogSizes {
   std::uint64_t last() const { return marks_.back().index; }
   /// The total size of the entries after `index`.
   std::uint64_t after(std::uint64_t index) const;
-  /// The first entry from which on there are about so many, or fewer where the log has no more.
+  /// The first entry of the log's last `bytes` bytes, approximately, or of the entire log if it is smaller.
   std::uint64_t first_within(std::uint64_t bytes) const;
 
  private:
-  /// Up to this entry, so many bytes were counted.
+  /// The cumulative size up to an entry.
   struct Mark {
     std::uint64_t index = 0, bytes = 0;
   };
-  std::deque<Mark> marks_{Mark{}};  ///< The first is that of the entry before the log.
+  std::deque<Mark> marks_{Mark{}};  ///< The first mark is for the entry before the log.
 };
 
 }  // namespace firn::metadata

@@ -12,7 +12,7 @@ namespace {
 /// How long a stop waits for proposals in flight: enough for a response, without delaying the stop much.
 constexpr std::chrono::milliseconds kStopPatience{500};
 constexpr std::size_t kMembersMax = 64;
-/// So many times as much for a member that takes a snapshot or follows: without it that would have been in vain.
+/// The retention multiplier for a member that is fetching a snapshot or catching up, so that its work is not wasted.
 constexpr std::uint64_t kTimesForPresent = 4;
 /// Longer than an election. The leader updates the retention point once a second.
 constexpr std::chrono::minutes kKeepTime{1};
@@ -107,7 +107,7 @@ Result<> RaftLog::renumber(std::uint64_t member) {
 }
 
 Result<FirnRaftStandpoint> RaftLog::standpoint(std::vector<std::uint64_t>& voters) const {
-  constexpr std::size_t kVotersMax = 16;  // Several times what there ever are.
+  constexpr std::size_t kVotersMax = 16;  // Several times the real maximum.
   voters.resize(kVotersMax);
   FirnRaftStandpoint found{};
   TRY(result(firn_raft_standpoint(raft_, &found, voters.data(), voters.size())));
@@ -143,7 +143,7 @@ void RaftLog::start(Sink sink) {
 
 void RaftLog::stop() {
   expect_stop();
-  if (raft_ != nullptr) firn_raft_stop(raft_);  // There is none where the log could not be opened.
+  if (raft_ != nullptr) firn_raft_stop(raft_);  // Null if the log could not be opened.
   for (Pending& pending : take_all())
     pending.proposal->fail(error(Errc::ambiguous, "the metadata service is stopping"));
 }

@@ -20,14 +20,14 @@
 
 namespace firn::metadata {
 
-/// Where the log of a cluster lies on a drive.
+/// The directory of the Raft log on a drive.
 inline std::filesystem::path raft_path(const std::filesystem::path& drive) { return drive / "meta" / "raft"; }
 
 /// The log of a cluster, agreed on by Raft: this node's part, kept on drives of its log set (decision 0006).
 ///
-/// Threads: Raft's own call the events and the sink; see firn_raft.h.
-/// Durability: an entry handed to the sink is synced on all drives of the log set of most voters, and of this node.
-/// Memory: `queue_count_max` and `queue_bytes_max` of proposals that were not answered yet.
+/// Threads: Raft's threads call the events and the sink; see firn_raft.h. Durability: an entry passed to the sink is
+/// synced on all log drives of a majority of voters, and of this node. Memory: pending proposals, up to
+/// `queue_count_max` and `queue_bytes_max`.
 class RaftLog final : public DriveLog {
  public:
   using Clock = std::chrono::steady_clock;
@@ -39,14 +39,14 @@ class RaftLog final : public DriveLog {
     /// The log retained on each drive for an unreachable member: several minutes of small bodies, or an hour of larger
     /// objects. Startup reads the entire retained log.
     std::uint64_t bytes_kept = 2ULL << 30;
-    std::uint64_t entries_kept = 2'000'000;      ///< For the same.
+    std::uint64_t entries_kept = 2'000'000;      ///< The same limit in entries.
     std::uint64_t entries_always_kept = 10'000;  ///< For members that are a little behind.
     std::size_t queue_count_max = 16'384;
     std::size_t queue_bytes_max = 64 << 20;
     std::function<bool(DriveIndex)> full;
     std::function<bool()> short_of_space;  ///< While true, no entries are retained for lagging members.
   };
-  /// On Raft's threads. Must return at once where nothing else is said.
+  /// Called on Raft's threads. Must not block unless noted.
   struct Events {
     std::function<void(std::uint64_t to, std::string_view message)> send;
     std::function<bool(std::uint64_t index)> install;  ///< May wait. Whether the state is the snapshot's now.
@@ -64,7 +64,7 @@ class RaftLog final : public DriveLog {
 
   /// The recovered state. All zeros if there is no log.
   const FirnRaftRecovered& recovered() const { return recovered_; }
-  /// Begins a log where there is none: with all voters after entry `index`, or with none, to be sent everything.
+  /// Creates a new log: with all voters, after entry `index`; or with none, to receive everything from the leader.
   Result<> begin(std::uint64_t member, const std::vector<std::uint64_t>& voters, std::uint64_t index);
   /// Before `start`: gives the log a new member id, which the cluster must admit. The id is persisted once admitted.
   Result<> renumber(std::uint64_t member);
@@ -95,7 +95,7 @@ class RaftLog final : public DriveLog {
     std::uint64_t for_absent = 0, for_present = 0;
   };
   Oldest oldest_kept() const;
-  /// Members lack entries from `first` on, which stay for another minute.
+  /// Retains the entries from `first` on for another minute, for lagging members.
   void keep(std::uint64_t first);
 
   /// The applier reports that the state includes all entries up to `index`.
@@ -129,7 +129,7 @@ class RaftLog final : public DriveLog {
   bool on_drive_lost(DriveIndex drive, const std::string& why);
 
   Result<CommittedEntry> take_entry(const FirnRaftEntry& entry);
-  /// The origin's sequence number, which the fence is, has been reached: what was sent before it never happens.
+  /// Handles a committed fence. Outstanding proposals below its sequence number can never apply.
   void settle(const Origin& fence);
   void send_queue();
   void send_fence(Clock::time_point now);
@@ -149,7 +149,7 @@ class RaftLog final : public DriveLog {
   Sink sink_;
   ReadBarriers barriers_;
 
-  mutable std::mutex mutex_;               ///< Guards what follows.
+  mutable std::mutex mutex_;               ///< Guards the fields below.
   std::deque<Pending> queue_;              ///< Not sent: there is no leader.
   std::map<std::uint64_t, Pending> sent_;  ///< By sequence.
   std::size_t pending_bytes_ = 0;

@@ -42,7 +42,8 @@ void RaftLog::propose(std::unique_ptr<Proposal> proposal) {
       if (leader_ == 0) return queue_.push_back({std::move(proposal), now + options_.patience, {}});
       const std::uint64_t sequence = next_sequence_++;
       sent_.emplace_hint(sent_.end(), sequence, Pending{std::move(proposal), now + options_.patience, now});
-      // Encoding it and waking Raft's thread take microseconds. A fence that overtakes it settles it like any late one.
+      // Encoding and waking Raft's thread take microseconds. A fence that overtakes the proposal resolves it like any
+      // late one.
       lock.unlock();
       const std::string entry =
           encode_raft_entry({.kind = LogEntry::Kind::command, .origin = origin(sequence), .command = command});
@@ -112,7 +113,7 @@ void RaftLog::settle(const Origin& fence) {
 }
 
 void RaftLog::on_committed(const FirnRaftEntry* entries, std::size_t count) {
-  // An entry that can't be read is applied by none, and so is all that follows.
+  // No node applies an unreadable entry, or any entry after it.
   if (status().failed) return;
   std::vector<CommittedEntry> taken;
   std::uint64_t bytes = 0;
@@ -169,7 +170,7 @@ void RaftLog::on_standing(bool, std::uint64_t leader, std::uint64_t term) {
   if (events_.leader_changed) events_.leader_changed(NodeId{static_cast<std::uint32_t>(leader)});
 }
 
-/// Sent when there was no leader any more: settled at the next tick.
+/// A proposal was dropped because there is no leader. A fence resolves it at the next tick.
 void RaftLog::on_dropped() {
   const std::lock_guard lock(mutex_);
   if (fence_below_ <= kFirstSequence && !sent_.empty()) fence_below_ = next_sequence_;

@@ -18,7 +18,7 @@ class ReadBarriers {
  public:
   using Clock = std::chrono::steady_clock;
   using Barrier = ReplicatedLog::Barrier;
-  /// Asks the leader; may be forgotten by it.
+  /// Sends a read index request, which the leader may drop.
   using Ask = std::function<void(std::uint64_t request)>;
 
   ReadBarriers(Ask ask, std::chrono::milliseconds patience, std::chrono::milliseconds ask_again)
@@ -47,7 +47,7 @@ class ReadBarriers {
   const std::chrono::milliseconds patience_, ask_again_;
   std::mutex mutex_;
   std::vector<Waiting> next_;                       ///< Came after the request under way.
-  std::vector<Waiting> asked_;                      ///< Wait for its answer.
+  std::vector<Waiting> asked_;                      ///< Readers that await its response.
   std::multimap<std::uint64_t, Waiting> answered_;  ///< Wait for apply, by index.
   std::uint64_t request_ = 0;
   Clock::time_point asked_at_;
@@ -55,7 +55,7 @@ class ReadBarriers {
   Result<> closed_;
 };
 
-/// For a read or write that has waited for a leader in vain.
+/// The error of a read or write that timed out waiting for a leader.
 Error no_leader_error();
 
 }  // namespace firn::metadata

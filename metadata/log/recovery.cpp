@@ -127,7 +127,7 @@ class Recovery {
     LogReader reader(reading_, slot.number, slot.file);
     while (true) {
       const std::uint64_t begin = reader.position();
-      // Copies of what the state has are of no use any more; all others must be there on every member.
+      // Entries that the state covers need no copies. All others must be on every member.
       TRY_LET(const auto found, reader.next(log_.next_index, input_.after_index));
       if (!found) break;
       TRY(take_batch(slot, *found, begin));

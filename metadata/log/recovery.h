@@ -10,7 +10,7 @@
 
 namespace firn::metadata {
 
-/// A log file and its place among the files.
+/// A log file and its slot number.
 struct LogSlot {
   std::uint32_t number = 0;
   LogFile file;
@@ -23,7 +23,7 @@ struct RecoveredLog {
   std::vector<LogSlot> free;
   std::uint64_t next_index = 0;
   std::uint64_t position = 0;  ///< Where the next batch of the last used file goes.
-  /// Members, by position, that could not be read or written: they are to leave the log set.
+  /// The positions of members that failed a read or write. They must leave the log set.
   std::vector<std::pair<std::size_t, Error>> failed;
 };
 
@@ -36,8 +36,8 @@ struct RecoveryInput {
 /// Gets entries beyond `after_index`, in order.
 using Replay = std::function<Result<>(std::uint64_t index, std::string_view entry)>;
 
-/// Reads the log from all members, makes their copies equal and durable, and replays what the state lacks.
-/// Errc::corrupt when entries are missing in the middle, durability_unavailable when every member failed.
+/// Reads the log from all members, makes their copies equal and durable, and replays unapplied entries. Errc::corrupt
+/// if the log has a gap; durability_unavailable if every member failed.
 Result<RecoveredLog> recover_log(const RecoveryInput& input, const Replay& replay);
 
 }  // namespace firn::metadata

@@ -22,10 +22,10 @@ class Proposal {
   const std::string entry;
 };
 
-/// An entry that is durable and has its place.
+/// A durable entry with its final index.
 struct CommittedEntry {
   std::uint64_t index = 0;
-  std::unique_ptr<Proposal> proposal;  ///< Null where nobody here waits for it.
+  std::unique_ptr<Proposal> proposal;  ///< Null if no local proposer waits for it.
   std::string command;                 ///< Where there is no proposal.
   LogEntry::Kind kind = LogEntry::Kind::command;
   Origin origin;
@@ -46,14 +46,14 @@ class ReplicatedLog {
   using Sink = std::function<void(std::vector<CommittedEntry> entries)>;
 
   virtual ~ReplicatedLog() = default;
-  /// The proposal is committed or fails, exactly once: Errc::slow_down, insufficient_storage, durability_unavailable or
-  /// cancelled when it was surely not taken, ambiguous when nobody knows.
+  /// The proposal commits or fails exactly once. Errc::slow_down, insufficient_storage, durability_unavailable and
+  /// cancelled mean that it was not accepted; ambiguous means that the outcome is unknown.
   virtual void propose(std::unique_ptr<Proposal> proposal) = 0;
 
   /// Whether the local state may miss writes acknowledged elsewhere. If not, readers need no barrier.
   virtual bool reads_need_barrier() const = 0;
-  /// Called once, on any thread: the state here now has everything that was answered anywhere before the call.
-  /// Errc::durability_unavailable when no leader could be asked in time, cancelled at a stop.
+  /// Called once, on any thread, when the local state has all writes acknowledged on any node before the call.
+  /// Errc::durability_unavailable if no leader responded in time; cancelled at a stop.
   using Barrier = std::function<void(Result<>)>;
   virtual void read_barrier(Barrier reached) = 0;
 

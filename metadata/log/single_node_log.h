@@ -18,7 +18,7 @@
 
 namespace firn::metadata {
 
-/// Where the log of one node lies on a drive.
+/// The directory of a standalone server's log on a drive.
 inline std::filesystem::path log_path(const std::filesystem::path& drive) { return drive / "meta" / "log"; }
 
 /// The log of one node, in files on the members of the log set.
@@ -60,7 +60,7 @@ class SingleNodeLog final : public DriveLog {
   Status status() const override;
   std::vector<DriveIndex> members() const override;
 
-  /// Makes a free file when there is none and the one in use is half full, so that the next one is at hand.
+  /// Creates a spare file if there is none and the active file is half full.
   Result<> prepare() override;
   void drop_below(std::uint64_t index) override;
   /// Gives the drive the whole retained log, synced, and makes it a member of log and log set.
@@ -79,7 +79,7 @@ class SingleNodeLog final : public DriveLog {
   void commit(std::vector<std::unique_ptr<Proposal>> proposals);
   Result<> write(const std::vector<std::string_view>& entries);
   Result<> write_pages(std::uint32_t slot, std::uint64_t offset, std::shared_ptr<const Buffer> pages);
-  /// Makes the active file one with room for the batch. Whether it is a new one, whose header is to be written.
+  /// Ensures that the active file has room for the batch. Returns whether it is new and needs a header.
   Result<bool> make_room(std::size_t bytes);
   LogSlot in_use() const;
   Result<LogSlot> take_free(std::uint64_t bytes_min);

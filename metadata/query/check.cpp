@@ -85,7 +85,7 @@ class Check : Checker {
     return {};
   }
 
-  /// That the holder is recorded with every extent of the slices.
+  /// Checks that every extent of the slices records this reference.
   Result<> check_held(const Holder& holder, const std::vector<Slice>& slices, std::string_view key) {
     std::set<ExtentId> seen;
     std::vector<SetId> sets;

@@ -12,7 +12,7 @@
 namespace firn::metadata::query {
 namespace {
 
-/// An object replaced that often between two reads is being written by somebody mad.
+/// The retry limit for an object that keeps being replaced between two reads.
 constexpr int kVanishedBodiesMax = 64;
 
 /// A listing that has this many entries probably fills its page, which S3 limits to 1,000.

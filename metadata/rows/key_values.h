@@ -16,7 +16,7 @@ namespace firn::metadata {
 enum class Family : std::uint8_t { current, uploads, inline_bodies, extents, degraded, freed, buckets, config };
 inline constexpr std::size_t kFamilies = 8;
 
-/// Walks rows of one family in key order. Ends at the scan's bound, or at a failure that `status` tells.
+/// Iterates over the rows of one family in key order. Stops at the scan's bound, or at an error that `status` reports.
 class Cursor {
  public:
   virtual ~Cursor() = default;
@@ -24,7 +24,7 @@ class Cursor {
   virtual std::string_view key() const = 0;
   virtual std::string_view value() const = 0;
   virtual void next() = 0;
-  /// To the first row at or after `key`; never leaves the scan's bounds upwards.
+  /// Moves to the first row at or after `key`, within the scan's upper bound.
   virtual void seek(std::string_view key) = 0;
   virtual Result<> status() const = 0;
 };
@@ -39,8 +39,8 @@ class Reader {
   virtual std::unique_ptr<Cursor> scan(Family family, std::string_view from, std::string_view to) const = 0;
 
   using Read = std::function<void(const Reader&)>;
-  /// Has in memory what these read, for who is about to read it one by one: a state on drives makes them all at once,
-  /// on several threads, unless it finds that they need none. Others need not make them.
+  /// Prefetches the rows that these reads touch. An on-disk state runs them in parallel threads, unless they need no
+  /// disk I/O. Other implementations may ignore them.
   virtual void read_ahead(const std::vector<Read>&) const {}
 };
 

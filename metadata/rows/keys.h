@@ -7,7 +7,7 @@
 
 namespace firn::metadata {
 
-/// Keys of the state's rows: docs/formats/metadata-keys.md. Functions ending in `_prefix` give what a scan begins with.
+/// Keys of the state's rows: docs/formats/metadata-keys.md. Functions ending in `_prefix` return scan prefixes.
 namespace keys {
 
 // current

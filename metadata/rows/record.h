@@ -50,8 +50,8 @@ std::string_view record_tier_name(std::string_view value);
 /// Empty if the bucket's owner owns the version. `value` must have passed `read_record_header`.
 Result<std::string_view> record_owner(std::string_view value);
 
-/// The header of a record whose lengths and numbers make sense. It is not verified: a reader that answers from the rest
-/// uses `decode_record`.
+/// Parses a record's header and checks its lengths and numbers, but not the checksum. Use `decode_record` to read the
+/// rest.
 Result<RecordHeader> read_record_header(std::string_view value);
 std::string etag_text(const RecordHeader& header);
 /// The record's checksum algorithm. Numbers above 5 are in the tail (proto_codec.h), which is parsed only that far.

@@ -96,7 +96,7 @@ class Writer {
   }
 
  private:
-  /// The operator chose the place, which may be slow: it is the only copy, and waited for however long it takes.
+  /// Waits without a timeout: the operator's destination may be slow, and it is the only copy.
   static Result<> patiently(std::function<Result<>()> call) {
     return on_copies({std::move(call)}, {.stall = std::chrono::seconds::max()}).front();
   }
@@ -254,13 +254,13 @@ Result<> edit_map(Transaction& changes, const std::function<void(MapRecord&)>& c
   return {};
 }
 
-/// The log goes on far behind where it may have been when the metadata was lost.
+/// The log continues far beyond any index that it may have reached before the metadata was lost.
 Result<> leap_and_begin(RocksStore& rocks, GroupId group, UnixMs now,
                         const std::function<void(MapRecord&)>& change_map) {
   const RocksReader reader(rocks, Wait::allowed);
   Transaction changes(reader);
   TRY_LET(Progress progress, load_progress(reader));
-  progress.next_lease = std::max(progress.next_lease, first_lease(group).value);  // It may never have given out any.
+  progress.next_lease = std::max(progress.next_lease, first_lease(group).value);  // The group may have issued none.
   // A backup taken soon after a recovery has lease numbers ahead of the clock. Each restore of it needs new ones.
   progress.next_lease += static_cast<std::uint64_t>(std::max<UnixMs>(now - progress.time_ms, 0)) * kLeasesPerMs;
   TRY(edit_map(changes, change_map));

@@ -9,7 +9,7 @@ namespace firn::metadata {
 namespace {
 
 constexpr std::int64_t kSecond = 1'000;
-/// An answer that took longer may be as much off.
+/// A slower response could be wrong by its round-trip time.
 constexpr std::int64_t kAnswerMax = kSecond;
 /// A node that has not reported for this long is ignored.
 constexpr std::int64_t kSaidWithin = 3'600 * kSecond;

@@ -31,10 +31,10 @@ class ClusterClock final : public Clock {
   std::int64_t question() const;
   /// Records a node's response. Slow responses are ignored.
   void heard(NodeId node, UnixMs said, std::int64_t question);
-  /// How many nodes have said the time lately.
+  /// How many nodes have reported their time recently.
   std::size_t heard_of() const;
 
-  /// The node's last answer came from a release that applies time resets.
+  /// Records that the node's last response came from a release that applies time resets.
   void applies_resets(NodeId node);
   /// Whether all of `others` apply time resets, and the state is too far ahead of a majority of all clocks. A node of
   /// release 0.1.0 ignores a reset, and its replica would then date objects differently.
@@ -51,7 +51,7 @@ class ClusterClock final : public Clock {
 
   const Clock& own_;
   const std::function<UnixMs()> reached_;
-  mutable std::mutex mutex_;  ///< Guards what follows.
+  mutable std::mutex mutex_;  ///< Guards the fields below.
   std::map<NodeId, Said> nodes_;
   Base earliest_ = std::numeric_limits<Base>::min();  ///< This node's own is held between the two.
   Base latest_ = std::numeric_limits<Base>::max();

@@ -120,7 +120,7 @@ Result<> ClusterNode::prepare_log(const std::vector<LogSet::Drive>& members) {
   return {};
 }
 
-/// Higher than any number the node had before, without asking anybody.
+/// A member id above all the node's earlier ones, chosen without coordination.
 std::uint64_t ClusterNode::new_number() const {
   return static_cast<std::uint64_t>(clock_.now_unix_ms() / 1'000) << 32 | cluster_.node.value;
 }
@@ -158,7 +158,7 @@ Result<> ClusterNode::open_log(const std::vector<LogSet::Drive>&) {
   }
   std::vector<std::uint64_t> voters;
   TRY_LET(const FirnRaftStandpoint standpoint, log().standpoint(voters));
-  // Two voters agree on nothing without each other: the other has all of it. More may have come since.
+  // With two voters, every commit is on both, so the other has all entries. But more voters may have been added since.
   if (set_->perhaps_old() && (voters.size() > 2 || cluster_.peers.size() > 1)) TRY(begin_anew());
   history_ = history_of(standpoint.term);
   // A new cluster's log starts after an implicit empty entry.

@@ -106,18 +106,17 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   MembershipKeeper keeper_;
   std::atomic<bool> rejoins_{false};  ///< The local state may be stale, and the node is not readmitted yet.
   ClusterClock time_;
-  std::chrono::steady_clock::time_point next_time_;  ///< When the others are asked for it again.
+  std::chrono::steady_clock::time_point next_time_;  ///< When the next time request is due.
   std::uint64_t ticks_ = 0;
-  std::chrono::steady_clock::time_point led_at_ =
-      std::chrono::steady_clock::now();    ///< When it last heard of a leader.
-  std::atomic<std::uint64_t> history_{0};  ///< As of the last tick: it outlasts a log that has failed.
+  std::chrono::steady_clock::time_point led_at_ = std::chrono::steady_clock::now();  ///< When a leader was last seen.
+  std::atomic<std::uint64_t> history_{0};  ///< The recovery generation at the last tick. Kept if the log fails.
   std::chrono::steady_clock::time_point next_sweeps_;
   std::uint64_t kept_from_ = 0;  ///< On the leader: the value last sent to the followers.
   std::chrono::steady_clock::time_point keep_told_;
   std::atomic<bool> attached_{false};
   bool stop_expected_ = false;
 
-  std::mutex mutex_;  ///< Guards what follows.
+  std::mutex mutex_;  ///< Guards the fields below.
   SteadyCondition wake_;
   std::deque<std::function<void()>> work_;
   std::set<std::uint64_t> asking_;  ///< Members that await admission.

@@ -65,7 +65,7 @@ void ClusterNode::let_snapshot_go() {
   const std::lock_guard lock(mutex_);
   if (!snapshot_) return;
   const auto now = std::chrono::steady_clock::now();
-  if (snapshot_.use_count() > 1) snapshot_used_ = now;  // Somebody reads it.
+  if (snapshot_.use_count() > 1) snapshot_used_ = now;  // It is being read.
   if (now - snapshot_used_ < kSnapshotIdle && !snapshot_->damaged()) return;
   firn_raft_withdraw_snapshot(log().raft());
   // Its end waits for the state's lock, and this thread must not.
@@ -135,7 +135,7 @@ Result<> ClusterNode::replace_state(std::uint64_t index) {
     for (const StateMirror::Member& member : mirror_->members()) {
       const auto drive = std::ranges::find(living, member.drive, &LogSet::Drive::index);
       const bool has_it = drive != living.end() && std::ranges::find(fetched, member.drive) != fetched.end();
-      // A drive that joined while the files came has none of them: it is filled anew.
+      // A drive that joined during the transfer has none of the files, and is refilled.
       Result<> put = has_it ? IncomingState::put_in_place(drive->directory)
                             : Result<>(error(Errc::drive_out, "the drive does not have the snapshot"));
       if (put) continue;

@@ -157,7 +157,7 @@ auto LocalClient::read_snapshot(Work work, ReadToken token)
 
 // A function below that only forwards a command is not a coroutine, which saves a frame.
 
-/// Any command of a level raises that of the state. This one does nothing else.
+/// Any command raises the state's feature level to its own. This one does nothing else.
 Task<> LocalClient::raise_level(std::uint32_t level) { return command<Unit>(DropFreed{}, Grows::no, level); }
 
 Task<> LocalClient::require_level(std::uint32_t level) {

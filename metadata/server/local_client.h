@@ -18,10 +18,10 @@
 
 namespace firn::metadata {
 
-/// The client of a process that is the metadata tier itself.
+/// The client for an in-process metadata tier.
 ///
-/// Writes go through the log. Reads see every write that was answered before they began: on one node an entry is
-/// applied before it is answered; in a cluster each read waits for a barrier first, unless it has a ReadToken.
+/// Writes go through the log. Reads see every write acknowledged before they began. A standalone server applies an
+/// entry before acknowledging it. In a cluster, each read first waits for a barrier, unless it has a ReadToken.
 class LocalClient final : public Client {
  public:
   struct Parts {
@@ -53,7 +53,7 @@ class LocalClient final : public Client {
   Task<> forget_bucket(const Bucket& bucket);
   /// Creates the bucket in its own group. Errc::conditional_request_conflict if its id can no longer be used.
   Task<Bucket> create_assigned_bucket(const Bucket& bucket, std::vector<InitialEntry> entries = {});
-  /// That one, not another of its name.
+  /// Deletes exactly this bucket, and no other with its name.
   Task<> delete_assigned_bucket(const Bucket& bucket) { return remove_bucket(bucket.name, bucket.id); }
   /// Reads the local state, which may be stale.
   std::optional<Bucket> known_bucket(std::string_view name) const { return parts_.replica.buckets().find(name); }
@@ -117,7 +117,7 @@ class LocalClient final : public Client {
   Task<std::uint64_t> count_below_full_redundancy() override;
 
  private:
-  /// Whether a command makes the state grow: such are refused while a drive is full.
+  /// Whether a command grows the state. Such commands are rejected while a drive is full.
   enum class Grows : std::uint8_t { no, yes };
 
   /// Encodes at `level`, or at the cluster's feature level if that is higher. A background command may be issued before
@@ -125,10 +125,10 @@ class LocalClient final : public Client {
   std::string encode(Operation operation, std::uint32_t level = 0);
   /// Before the first command: until the state is where the cluster was at the start, and the time is known.
   Task<> catch_up();
-  /// Proposes, and gives the answer's value, which is a T.
+  /// Proposes the operation, and returns its result as a T.
   template <class T>
   Task<T> command(Operation operation, Grows grows, std::uint32_t level = 0);
-  /// Runs `work` on what is in memory, and again on the blocking pool when that is not enough.
+  /// Runs `work` on cached data, and reruns it on the blocking pool after a cache miss.
   template <class Work>
   auto read_cached(Work work, ReadToken token = {})
       -> Task<typename decltype(work(std::declval<const Reader&>()))::value_type>;

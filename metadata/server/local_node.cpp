@@ -87,7 +87,7 @@ Result<> LocalNode::lock_drive(const LogSet::Drive& drive) {
   const std::lock_guard lock(locks_mutex_);
   if (locks_.contains(drive.index)) return {};
   TRY(make_directories(drive.directory / "meta"));
-  // Log and state have the names of objects and small bodies, and not all that writes them has our modes.
+  // Log and state contain object names and inline bodies, and some libraries create files with wider permissions.
   std::error_code ignored;
   std::filesystem::permissions(drive.directory / "meta", std::filesystem::perms::owner_all, ignored);
   TRY_LET(PosixFile file, PosixFile::open(drive.directory / "meta" / "lock", O_RDWR | O_CREAT));
@@ -190,7 +190,7 @@ Result<> LocalNode::open_log(const std::vector<LogSet::Drive>& members) {
   return {};
 }
 
-/// The files it had to be given. Tried again when what they were copied from failed: then there is one member fewer.
+/// Returns the copied files. Retries if the source fails, which leaves one member fewer.
 Result<std::vector<std::string>> LocalNode::fill_state(const LogSet::Drive& drive) {
   while (true) {
     TRY_LET(std::unique_ptr<StateDirectory> directory, open_state_directory(state_path(drive.directory)));

@@ -25,10 +25,10 @@ class LocalNode : public Node {
   ~LocalNode() override;
 
   Result<> open();
-  /// Begins on new drives with what `fill` puts into an empty store.
+  /// Initialises new drives with the rows that `fill` writes to an empty store.
   Result<> restore(const std::function<Result<>(RocksStore&)>& fill);
 
-  /// The state at one moment. While this is held, on the thread that has it, the node neither stops nor replaces it.
+  /// A snapshot of the state, bound to one thread. While it is held, the node neither stops nor replaces the state.
   struct HeldState {
     Gatekeeper::Pass pass;
     std::shared_lock<std::shared_mutex> use;

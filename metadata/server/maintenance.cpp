@@ -189,7 +189,7 @@ void Maintenance::keep_log() {
   warn("cannot prepare a log file", parts_.log.prepare());
 }
 
-/// Drops what the flushed and read back state covers.
+/// Truncates the log up to the flushed and verified state.
 void Maintenance::drop_log() {
   const Result<std::uint64_t> persisted = parts_.store.persisted_index();
   if (!persisted) return warn("cannot read the persisted index", persisted.error());
@@ -266,7 +266,7 @@ void Maintenance::fill_members() {
     if (joined.code() == Errc::cancelled) return;
     parts_.mirror.drop(candidate->index);
     parts_.reserve.forget(candidate->index);
-    if (joined.code() == Errc::drive_out) continue;  // Not this drive's fault, and one fewer to fill it from.
+    if (joined.code() == Errc::drive_out) continue;  // The source failed, not this drive. Try the next source.
     log::error("metadata: cannot copy the log and state to {}: {}", spelled(candidate->index), joined.error().detail);
     unfit_.insert(candidate->index);
     if (joined.code() == Errc::io_error)

@@ -13,7 +13,7 @@ constexpr std::uint64_t kCloseEntries = 1'000;
 constexpr std::chrono::seconds kAbsentAfter{10};
 /// Longer than a leader needs to notice, and much shorter than clients wait.
 constexpr std::chrono::seconds kGoneAfter{3};
-/// As long as a node that is repaired may take. After that it gets a snapshot.
+/// Long enough to repair a node. After that it gets a snapshot.
 constexpr std::chrono::hours kWaitedFor{1};
 
 }  // namespace

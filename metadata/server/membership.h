@@ -13,7 +13,7 @@
 
 namespace firn::metadata {
 
-/// The node of a member's number; the rest of it changes when the node loses what it had.
+/// The node in a member id. The upper half changes when the node loses its state.
 inline NodeId node_of(std::uint64_t member) { return {static_cast<std::uint32_t>(member)}; }
 
 /// The recovery generation of a term. A forced membership change or a restore starts a higher generation, which

@@ -18,8 +18,8 @@
 
 namespace firn::metadata {
 
-/// Applies the log to the store, in order. Entries that are waiting share one write, and the state and the answers do
-/// not depend on which those are. Nothing of an entry is visible before that write.
+/// Applies the log to the store, in order. Queued entries share one write, and neither the state nor the results depend
+/// on the batching. No effect of an entry is visible before that write.
 ///
 /// Threads: one of its own applies; `take` is the log's sink; `replay` before `start` alone.
 /// Memory: `kBatchesAhead` batches that the log has written and apply has not reached; past that `take` waits.
@@ -38,14 +38,14 @@ class Replica {
 
   Result<> replay(std::uint64_t index, std::string_view entry) { return replay(index, LogEntry{.command = entry}); }
   Result<> replay(std::uint64_t index, const LogEntry& entry);
-  /// Begins anew with the state as it is now. On no thread while anything is applied.
+  /// Reloads from the current state. Must not run while entries are being applied.
   Result<> reload();
   /// Tests compare smaller batches than the default.
   void start(std::size_t batch_entries_max = kBatchEntriesMax);
-  /// Applies what was taken, then ends the thread.
+  /// Applies the queued entries, then stops the thread.
   void stop();
   void take(std::vector<CommittedEntry> entries);
-  /// Returns when all that was taken is applied.
+  /// Waits until all queued entries are applied.
   void drain();
 
   GroupId group() const { return group_; }
@@ -54,7 +54,7 @@ class Replica {
   std::uint32_t shard_epoch() const { return shard_epoch_; }
   /// The level that all nodes support, and that commands must use.
   std::uint32_t feature_level() const { return feature_level_; }
-  /// The sequence of what is freed next, or a lower one when something is freed just now.
+  /// The next free queue sequence number. May be lower during a concurrent free.
   std::uint64_t next_freed() const { return next_freed_.load(std::memory_order_acquire); }
   /// The timestamp of the newest entry.
   UnixMs time_ms() const { return time_ms_.load(std::memory_order_acquire); }

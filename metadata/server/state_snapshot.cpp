@@ -14,7 +14,7 @@ namespace firn::metadata {
 namespace {
 
 constexpr std::size_t kReadBytes = 1 << 20;
-/// A flush may end between two looks at the files: then they are looked at again.
+/// The files are listed again if a flush finishes between two listings.
 constexpr int kLooks = 100;
 
 std::filesystem::path incoming_path(const std::filesystem::path& drive) { return drive / "meta" / "incoming"; }
@@ -44,7 +44,7 @@ Result<std::shared_ptr<StateSnapshot>> StateSnapshot::make(RocksStore& store, St
   const auto use = store.use();
   if (!store.is_open()) return error(Errc::durability_unavailable, "the metadata state is closed");
   TRY(store.hold_deletions());
-  std::shared_ptr<StateSnapshot> snapshot(new StateSnapshot(store, mirror));  // Resumes them when it goes.
+  std::shared_ptr<StateSnapshot> snapshot(new StateSnapshot(store, mirror));  // Its destructor resumes them.
   TRY(store.flush());
   for (int look = 0; look < kLooks; ++look) {
     TRY_LET(snapshot->index_, store.persisted_index());
@@ -75,7 +75,7 @@ Result<> StateSnapshot::add(const RocksStore::LiveFile& file) {
   contents_.push_back(file.contents);
   readers_.emplace_back();
   if (file.contents.empty()) {
-    // Open from now on: a copy that is taken away or rewritten meanwhile does no harm.
+    // Keep the file open, so that removing or rewriting a copy does no harm.
     TRY_LET(readers_.back(), mirror_.open(file.name));
   }
   ByteReader in(file.xxh3);

@@ -13,8 +13,8 @@
 
 namespace firn::metadata {
 
-/// The state's files as they are after a flush, for another node to fetch. Nothing is copied: files that are replaced
-/// meanwhile stay until the snapshot goes.
+/// The state's files after a flush, for another node to fetch. Nothing is copied: obsolete files are kept until the
+/// snapshot is destroyed.
 ///
 /// Threads: any. Must be destroyed before the store and the mirror. Data read after the store is replaced fails its
 /// checksums.
@@ -36,7 +36,7 @@ class StateSnapshot final : public SnapshotSource {
   Result<> list();
   Result<> add(const RocksStore::LiveFile& file);
   Result<std::uint64_t> sum(std::size_t file);
-  /// Has a table repaired whose copy is damaged where nobody has read it: no node could take it.
+  /// Repairs undetected damage in a table's copy, which no node would accept.
   Result<> check(std::size_t file);
   Result<> read_copy(std::size_t file, std::uint64_t offset_bytes, MutableBytes bytes);
 
@@ -65,7 +65,7 @@ class IncomingState final : public SnapshotSink {
 
   Result<> begin_file(const SnapshotFile& file) override;
   Result<> write(ByteView bytes) override;
-  /// All files are there, whole and synced. Errc::corrupt.
+  /// Checks that all files are present, complete and synced. Errc::corrupt.
   Result<> finish();
 
   /// Replaces the drive's state with the fetched one. Idempotent. The state must be closed.

@@ -18,7 +18,7 @@ struct StoppedLog {
 };
 /// Errc::already_exists while the node runs, not_found for drives without a cluster's metadata.
 Result<StoppedLog> open_stopped(const Node::Options& options);
-/// The node is the only member from now on, and what these drives have is the newest there is: see RaftLog.
+/// Makes the node the only member, and these drives' contents authoritative. See RaftLog.
 Result<> stand_alone(const Node::Options& options, UnixMs now, std::string_view leap);
 
 }  // namespace firn::metadata

@@ -60,8 +60,8 @@ Result<> MirrorWriter::on_parts(Work work, Done done) {
                         : failed.front().second;
 }
 
-/// Members that left since the last call are not written to any more. Under the lock: a drive that joined after its
-/// members were asked for would be forgotten again.
+/// Stops writing to members that have left. Requires the lock, or a drive that joined after the members were read would
+/// be dropped again.
 void MirrorWriter::forget_lost_members() {
   const std::uint64_t changes = mirror_.changes_.load(std::memory_order_acquire);
   if (changes == changes_) return;
@@ -159,7 +159,7 @@ Result<std::size_t> MirrorReader::read(std::uint64_t offset_bytes, MutableBytes 
   return count ? count : read_from_any(offset_bytes, bytes);
 }
 
-/// Members that can't be read leave, but one that hangs only where another does not.
+/// Drops unreadable members. A hung member is dropped only if another responds.
 Result<std::size_t> MirrorReader::read_from_any(std::uint64_t offset_bytes, MutableBytes bytes) {
   struct Copy {
     Buffer bytes;

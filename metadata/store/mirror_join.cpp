@@ -10,7 +10,7 @@ namespace firn::metadata {
 namespace {
 
 constexpr std::size_t kCopyBytes = 1 << 20;
-/// A table ends with what names all the rest of it: two of the same length and end are the same.
+/// A table's tail identifies its contents, so two tables with equal length and tail are the same.
 constexpr std::size_t kTailBytes = 64 << 10;
 /// The comparison is I/O-bound, and drives are faster with concurrent requests.
 constexpr std::size_t kComparedAtOnce = 16;
@@ -44,7 +44,7 @@ struct CopiedFile {
   std::optional<std::uint64_t> xxh3;  ///< The checksum of these bytes, if known.
 };
 
-/// Errc::corrupt when they are not those that were written.
+/// Errc::corrupt if the bytes do not match their checksum.
 Result<std::unique_ptr<StateFile>> copy_contents(const CopiedFile& from, StateDirectory& to, const std::string& name) {
   TRY_LET(std::unique_ptr<StateFile> target, to.create(name));
   Buffer buffer(kCopyBytes);
@@ -85,7 +85,7 @@ Error StateMirror::source_failed(const Member& source, const Error& why) {
   return left ? error(Errc::drive_out, "the source drive of the copy failed: " + why.detail) : left.error();
 }
 
-/// Under another name first: a copy that is cut short must not look like the file.
+/// Uses a temporary name, so that an interrupted copy is not mistaken for the file.
 Result<> StateMirror::copy_file(const Member& from, StateDirectory& to, const std::string& name) {
   const MirrorSource source{*this, from};
   TRY_LET(const std::unique_ptr<StateFile> file, source.open(name));
@@ -109,7 +109,7 @@ Result<> StateMirror::attach_writers(const Member& member) {
   return {};
 }
 
-/// From a member whose copy is as it was written: the others need not have been found out yet.
+/// Copies from a member whose copy matches the written data. Others may have undetected damage.
 Result<std::unique_ptr<StateFile>> StateMirror::copy_written(const MirrorWriter& writer, StateDirectory& to) {
   Result<std::unique_ptr<StateFile>> copied =
       error(Errc::durability_unavailable, "no metadata drive has " + writer.name_);
@@ -141,7 +141,7 @@ Result<std::vector<std::string>> StateMirror::settled_files() {
   return names;
 }
 
-/// The tables and blob files among `names` that `member` lacks or has otherwise.
+/// The tables and blob files in `names` that are missing or different on `member`.
 Result<std::vector<std::string>> StateMirror::differing_tables(const Member& member,
                                                                const std::vector<std::string>& names,
                                                                const Sums& sums) {
@@ -182,7 +182,8 @@ Result<std::vector<std::string>> StateMirror::differing_tables(const Member& mem
   return differing;
 }
 
-/// Whether the file had to be copied. `sum` is null for one that is no part of the state yet: it is copied as it is.
+/// Returns whether the file had to be copied. `sum` is null for a file not yet in the state, which is copied
+/// unverified.
 Result<bool> StateMirror::copy_table(const Member& member, const std::string& name, const Sum* sum) {
   const std::vector<Member> sources = members();
   if (sources.empty()) return error(Errc::durability_unavailable, "no drive with the metadata state is left");

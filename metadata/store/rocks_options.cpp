@@ -36,7 +36,7 @@ constexpr std::size_t kBlobBytesMin = 1 << 10;
 constexpr std::size_t kBlobFileBytes = 64 << 20;
 /// A blob file whose garbage passes this share is rewritten, oldest half first.
 constexpr double kBlobGarbageMax = 0.5;
-/// A table with that many removals in so many rows is compacted soon, so that scans need not cross them.
+/// A table with this many tombstones in a window of rows is compacted soon, so that scans need not step over them.
 constexpr std::size_t kRemovalWindow = 4'096;
 constexpr std::size_t kRemovalTrigger = 1'024;
 /// A table of inline bodies with this share of removals is compacted soon, so that packing frees their space.
@@ -52,7 +52,7 @@ constexpr std::size_t kCacheShardBytesMin = 16 << 20, kCacheShardsMax = 64;
 /// In a shared cache, bodies that are read once would evict rows.
 std::size_t blob_cache_bytes(const RocksStore::Options& options) { return options.block_cache_bytes / 8; }
 
-/// XXH3-64 of each file as it is written, kept in the manifest: what copies on several drives are compared with.
+/// Computes each file's XXH3-64 as it is written. The manifest stores it, and the copies are verified against it.
 class Xxh3Generator final : public rocksdb::FileChecksumGenerator {
  public:
   void Update(const char* data, std::size_t n) override { stream_.update(as_bytes({data, n})); }
@@ -82,7 +82,7 @@ class WarningLogger final : public rocksdb::Logger {
   [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
     char line[1024];
     vsnprintf(line, sizeof line, format, arguments);
-    // Two that hold deletions at once are nothing to warn of: every look at the live files does.
+    // Nested deletion holds need no warning: every listing of the live files takes one.
     if (std::string_view(line).find("File Deletions") != std::string_view::npos) return;
     log::warn("metadata state: {}", line);
   }
@@ -107,7 +107,7 @@ rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.atomic_flush = true;
-  db.avoid_flush_during_shutdown = true;  // The log has it; `flush` is called where a quick next start is wanted.
+  db.avoid_flush_during_shutdown = true;  // The log has the data. Callers use `flush` for a fast restart.
   db.db_write_buffer_size = options.memtable_bytes;
   db.write_dbid_to_manifest = false;  // The default until RocksDB 9.7.
   db.max_open_files = kOpenFilesMax;

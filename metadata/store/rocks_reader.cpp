@@ -20,7 +20,7 @@ constexpr std::uint64_t kStepsMax = 1'024;
 constexpr std::uint64_t kStepsOfSeek = 8;
 /// At most this many removed rows are crossed to get to the next one, so that they are few beside the steps.
 constexpr std::uint64_t kRemovedRowsMax = 16;
-/// As many as there are copies of a file, about.
+/// Roughly the number of copies of a file.
 constexpr int kAttempts = 4;
 /// The queue depth that a hard disk reorders. Starting the threads takes a millisecond, less than one seek.
 constexpr std::size_t kReadsAtOnce = 32;
@@ -58,7 +58,7 @@ RocksReader::~RocksReader() {
 
 Error RocksReader::failure(const rocksdb::Status& status) const {
   met_removals_ = met_removals_ || status.IsIncomplete();
-  // Whatever it is, who may wait gets to the bottom of it.
+  // The blocking retry diagnoses the error.
   return waitless_ ? too_long() : rocks_error(status, "read");
 }
 

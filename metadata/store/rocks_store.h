@@ -42,7 +42,7 @@ class RocksReader final : public Reader {
 
   /// Whether a read failed because it would block or take too long. The caller must discard its results.
   bool would_wait() const { return would_wait_ || (waitless_ && waitless_->failed()); }
-  /// That was so because a scan came to many removed rows in a row.
+  /// Whether the cause was a long run of tombstones.
   bool met_removals() const { return met_removals_; }
 
  private:
@@ -89,7 +89,7 @@ class RocksStore {
   /// Called on RocksDB's threads. Must return soon.
   struct Events {
     std::function<void()> files_changed;  ///< A flush or compaction has ended.
-    /// A block could not be verified. Repairs the file from another copy, and says whether it makes sense to try again.
+    /// Called for a corrupt block. Repairs the file from another copy, and returns whether a retry may succeed.
     std::function<bool(const std::string& detail)> heal;
   };
 
@@ -101,7 +101,7 @@ class RocksStore {
   /// Writes all changes at once.
   Result<> commit(const Transaction& transaction);
 
-  /// While it is held the state is not replaced. Costs nothing where it never is. Afterwards `is_open` must be asked.
+  /// A guard against `replace`. Free if the store is not replaceable. Check `is_open` after taking it.
   std::shared_lock<std::shared_mutex> use() const;
   bool is_open() const { return db_ != nullptr; }
   /// Closes the store once it is unused, calls `work` to replace its files, and reopens it. After a failure it stays
@@ -114,7 +114,7 @@ class RocksStore {
   Result<> flush();
   /// Begins a flush and does not wait.
   Result<> begin_flush();
-  /// A scan has met many removals in a row: begins to have them merged away, if they are worth it. From any thread.
+  /// Starts a flush after a scan met a long run of tombstones, if there are enough. From any thread.
   void shed_removals();
   /// The applied index of the state as it is on drives.
   Result<std::uint64_t> persisted_index() const;
@@ -123,7 +123,7 @@ class RocksStore {
   struct LiveFile {
     std::string name;
     std::uint64_t bytes = 0;
-    std::string xxh3;  ///< Eight raw bytes; empty for what RocksDB keeps no checksum of (CURRENT, MANIFEST, OPTIONS).
+    std::string xxh3;  ///< Eight raw bytes. Empty for files without a RocksDB checksum (CURRENT, MANIFEST, OPTIONS).
     std::string contents;  ///< Set for CURRENT, since the file may have changed.
   };
   Result<std::vector<LiveFile>> live_files() const;

@@ -53,7 +53,7 @@ class StateDirectory {
   virtual Result<std::uint64_t> xxh3_on_drive(const std::string& name, std::uint64_t bytes) = 0;
 };
 
-/// Where it lies on a drive.
+/// The state's directory on a drive.
 inline std::filesystem::path state_path(const std::filesystem::path& drive) { return drive / "meta" / "state"; }
 
 /// `directory` is made when it is absent.

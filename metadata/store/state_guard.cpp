@@ -126,8 +126,8 @@ Result<> StateGuard::check_table(const LiveFile& file) {
   return {};
 }
 
-/// MANIFEST and OPTIONS have no checksum of RocksDB's: a copy is held against what was written to it. They are being
-/// written, so a copy can't be exchanged: its member leaves.
+/// MANIFEST and OPTIONS have no RocksDB checksum, so a copy is compared with the written data. They are open for
+/// writing, so a bad copy cannot be replaced, and its member is dropped.
 Result<> StateGuard::check_small_file(const LiveFile& file) {
   if (!file.contents.empty()) return {};  // CURRENT: changed by rename alone, and named here by its contents.
   const std::optional<StateMirror::Sum> written = mirror_.written(file.name);

@@ -24,14 +24,14 @@ class StateGuard {
 
   StateGuard(RocksStore& store, StateMirror& mirror);
 
-  /// Believes the members' own marks of what was read back before this start, `except` files copied since.
+  /// Trusts the members' records of files verified before this start, `except` files copied since.
   Result<> trust_marks(const std::set<std::string>& except);
   /// Discards completed and running verifications, because the state or a member was replaced.
   void forget();
 
-  /// Reads every file of the state that was not read back yet on every member, past the page cache, and then removes
-  /// the files that these have replaced. A copy that differs is rewritten; a member that can't keep one is lost. Begins
-  /// anew when a member joins meanwhile: nobody has seen the copies that it had.
+  /// Verifies every unverified state file on every member, bypassing the page cache, and then removes the files that
+  /// they replaced. A bad copy is rewritten, and its member dropped if that fails. Restarts if a member joins, whose
+  /// copies are unverified.
   Result<> read_back();
 
   /// Like read_back, of all files.
@@ -47,20 +47,20 @@ class StateGuard {
 
  private:
   using LiveFile = RocksStore::LiveFile;
-  /// False when what it saw was forgotten meanwhile.
+  /// False if `forget` invalidated the pass.
   Result<bool> read_back_once();
   Result<std::vector<std::string>> join_held(const StateMirror::Member& member);
   Result<> check_table(const LiveFile& file);
   Result<> check_small_file(const LiveFile& file);
-  /// To members whose copies were `seen`.
+  /// Writes only to the members in `seen`.
   void write_marks(const std::vector<LiveFile>& files, const std::vector<StateMirror::Member>& seen);
 
   RocksStore& store_;
   StateMirror& mirror_;
-  /// One table is compared and repaired at a time: two that rewrote the same copy would each find the other's work, and
-  /// take a good drive for one that keeps nothing.
+  /// Serialises verification and repair. Two concurrent rewrites of one copy would interfere, and a good drive would
+  /// appear to lose writes.
   std::mutex checking_;
-  std::mutex marking_;           ///< Held while it is recorded what was read back. Before `checking_`.
+  std::mutex marking_;           ///< Held while verified files are recorded. Taken before `checking_`.
   std::uint64_t forgotten_ = 0;  ///< How often `forget` was called. Under `marking_`.
   mutable std::mutex mutex_;
   std::set<std::string> verified_;

@@ -136,7 +136,7 @@ bool StateMirror::wait_for_space(const Member& member, const Error& why) {
   if (why.code != Errc::insufficient_storage) return false;
   if (events_.full && events_.full(member.drive)) return true;
   if (waiting_stopped_.load(std::memory_order_acquire) || !is_writable(member)) return false;
-  // RocksDB takes no "later" for an answer without stopping all writes: it waits here, with commits behind it.
+  // RocksDB stops all writes after any error, so block here instead. Commits queue up meanwhile.
   std::this_thread::sleep_for(kSpaceRetry);
   return true;
 }

@@ -49,7 +49,7 @@ class StateMirror {
   Result<std::unique_ptr<MirrorReader>> open(const std::string& name);
   Result<std::vector<std::string>> list();
   Result<std::uint64_t> size(const std::string& name);
-  /// Tables and blob files stay until `remove_doomed`: what replaced them has to be read back first.
+  /// Tables and blob files stay until `remove_doomed`, because their replacements must be verified first.
   Result<> remove(const std::string& name);
   Result<> rename(const std::string& from, const std::string& to);
   Result<> sync_names();
@@ -60,16 +60,16 @@ class StateMirror {
 
   /// The drive is no member any more.
   void drop(DriveIndex drive);
-  /// Closes the files that are still open on those that are no members any more, so that they can be unmounted.
+  /// Closes open files on former members, so that their drives can be unmounted.
   void let_go();
   /// The size and checksum of a table or blob file as written.
   struct Sum {
     std::uint64_t bytes = 0;
     std::uint64_t xxh3 = 0;
-    bool read_back = false;  ///< For `join`: the drive's copy was, before, and had this sum.
+    bool read_back = false;  ///< For `join`: the drive's copy was verified earlier with this checksum.
   };
   using Sums = std::map<std::string, Sum>;
-  /// All that was written so far to a file that is no table or blob file, since the start; nothing for older files.
+  /// The size and checksum so far of a file other than a table or blob file. Nothing for files from before this start.
   std::optional<Sum> written(const std::string& name) const;
   /// Copies all files to `member` while writes go on, and to it too; synced. Tables and blob files that it has in the
   /// same length are taken for the same if they were read back or end the same; others are copied from a member whose
@@ -86,7 +86,7 @@ class StateMirror {
 
   /// Takes a member out that can't be relied on.
   Result<> lose(DriveIndex drive, const Error& why);
-  /// Writes the file anew on one member from another's copy.
+  /// Rewrites the file on one member from another's copy.
   Result<> rewrite(const std::string& name, DriveIndex from, DriveIndex to);
   /// Calls that wait for space fail from now on.
   void stop_waiting() { waiting_stopped_.store(true, std::memory_order_release); }
@@ -128,9 +128,9 @@ class StateMirror {
   const Events events_;
   /// Shared by calls that change names, held alone where a join must see them at rest.
   std::shared_mutex names_;
-  std::mutex open_mutex_;  ///< No file is closed for good while it is held. Taken after names_, before any other.
+  std::mutex open_mutex_;            ///< Blocks the final close of any file. Taken after names_, before all others.
   std::set<MirrorReader*> readers_;  ///< Guarded by open_mutex_; so are changes of writers_.
-  mutable std::mutex mutex_;         ///< Guards what follows.
+  mutable std::mutex mutex_;         ///< Guards the fields below.
   std::vector<Member> members_;
   std::unique_ptr<Member> joining_;
   Result<> joining_result_;
@@ -165,7 +165,7 @@ class MirrorWriter {
   friend class StateMirror;
   struct Part {
     StateMirror::Member member;
-    std::shared_ptr<StateFile> file;  ///< Shared with calls that nobody waits for any more.
+    std::shared_ptr<StateFile> file;  ///< Shared with abandoned calls.
   };
   MirrorWriter(StateMirror& mirror, std::string name) : mirror_(mirror), name_(std::move(name)) {}
   template <class Work, class Done>

@@ -112,7 +112,7 @@ Result<std::string_view> CallJudge::check(const CallHeader& header, const CallSu
 bool CallJudge::is_new(const Caller& caller, std::uint64_t sequence) {
   const MutexLock lock(mutex_);
   if (SequenceWindow* const window = callers_.find(caller)) return window->take(sequence);
-  // A caller that was forgotten could be replayed: so many processes with the key are not there.
+  // An evicted caller's calls could be replayed, but there are never that many processes with the key.
   callers_.put(caller, {});
   return callers_.find(caller)->take(sequence);
 }

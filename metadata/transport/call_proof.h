@@ -12,7 +12,7 @@
 #include "firn/base/mutex.h"
 #include "firn/base/result.h"
 
-// How a call proves who makes it: docs/formats/metadata-protocol.md. Decisions only, no gRPC.
+// Call authentication: docs/formats/metadata-protocol.md. Logic only, without gRPC.
 namespace firn::metadata::transport {
 
 inline constexpr std::uint16_t kProtocolVersion = 1;
@@ -31,7 +31,7 @@ struct CallHeader {
   std::array<std::uint8_t, 16> cluster;
   std::array<std::uint8_t, 16> caller;  ///< Random, of the calling process.
   std::uint64_t sequence;               ///< Unique among the caller's calls.
-  Nonce server;                         ///< Random, of the serving process: asked for by calling without.
+  Nonce server;                         ///< The server process's random nonce. A call without it obtains it.
   Mac mac;
 };
 static_assert(sizeof(CallHeader) == 120 && std::has_unique_object_representations_v<CallHeader>);
@@ -63,7 +63,7 @@ class CallSigner {
   std::uint64_t sequence_ = 0;
 };
 
-/// Which of a caller's sequence numbers have come: each is taken once, and none that is far behind the highest.
+/// A replay window. Accepts each of a caller's sequence numbers once, and none far below the highest.
 class SequenceWindow {
  public:
   bool take(std::uint64_t sequence);
@@ -74,7 +74,7 @@ class SequenceWindow {
   std::uint64_t seen_ = 0;  ///< Bit i: highest_ - i.
 };
 
-/// Judges the calls that come to one process.
+/// Authenticates one process's incoming calls.
 ///
 /// Threads: any. Memory: 64 bytes for each calling process, the 1,024 latest.
 class CallJudge {
@@ -82,9 +82,9 @@ class CallJudge {
   CallJudge(std::string key, NodeId own, std::string accepted_key = {});
 
   const Nonce& nonce() const { return nonce_; }
-  /// Errc::request_expired: another nonce, to be made again under `nonce()`. access_denied: another key, or the call
-  /// came before. unsupported_version, invalid_argument (another node): as it says.
-  /// Returns the key that made the header's proof or `second_mac`. A Hello to node 0 is for whichever node receives it.
+  /// Returns the key that produced the header's proof or `second_mac`. Errc::request_expired: wrong nonce, so retry
+  /// with `nonce()`; access_denied: wrong key or a replay; unsupported_version; invalid_argument: wrong node. Any node
+  /// accepts a Hello addressed to node 0.
   Result<std::string_view> check(const CallHeader& header, const CallSubject& subject,
                                  std::string_view second_mac = {});
 
@@ -100,7 +100,7 @@ class CallJudge {
   LruCache<Caller, SequenceWindow> callers_ FIRN_GUARDED_BY(mutex_){kCallersMax};
 };
 
-/// The serving side's proof: that it has the key too, and answered this very call with `answer`.
+/// The server's proof that it also has the key, and sent `answer` in response to this call.
 std::string answer_proof(std::string_view key, const CallHeader& call, std::string_view answer);
 
 std::optional<CallHeader> parse_call(std::string_view bytes);

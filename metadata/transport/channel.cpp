@@ -72,7 +72,7 @@ Options new_server_options(const Provider& provider) {
   }
 }
 
-/// Any certificate of the authority will do, whatever host it names: which node it is, the cluster key's proof says.
+/// Accepts any certificate from the CA, whatever its host name. The cluster key proof identifies the node.
 std::shared_ptr<grpc::ChannelCredentials> channel_credentials(const Provider& provider) {
   grpc::experimental::TlsChannelCredentialsOptions options;
   take_roots_and_identity_from(provider, options);
@@ -119,7 +119,7 @@ std::shared_ptr<grpc::Channel> make_channel(const std::shared_ptr<grpc::ChannelC
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, kPingEveryMs);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, kPingAnswerMs);
   arguments.SetInt(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // A connection of our own, which begins anew when the peer's address changes, and never by way of a proxy.
+  // Use an unshared connection, which is recreated when the peer's address changes, and no proxy.
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   arguments.SetInt(GRPC_ARG_ENABLE_HTTP_PROXY, 0);
   const std::string named = host.find(':') == std::string::npos ? host : "[" + host + "]";

@@ -18,7 +18,7 @@ inline constexpr const char* kSecondMacEntry = "firn-mac-bin";  ///< The same ca
 inline constexpr const char* kNonceEntry = "firn-nonce-bin";    ///< The server's nonce, with a call that had another.
 inline constexpr const char* kProofEntry = "firn-proof-bin";  ///< The server's proof, before a stream's first message.
 
-/// The largest message, and what gRPC puts around it.
+/// The largest message, plus gRPC's overhead.
 inline constexpr int kMessageBytesMax = 16 << 20;
 
 class CertificateFeed;

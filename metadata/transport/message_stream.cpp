@@ -11,7 +11,7 @@ namespace firn::metadata::transport {
 
 namespace {
 
-/// How long a peer that has not proven itself may take to end the stream.
+/// How long an unauthenticated peer may take to end the stream.
 constexpr std::chrono::seconds kRefusalPatience{1};
 
 }  // namespace

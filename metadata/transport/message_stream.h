@@ -27,7 +27,7 @@ class MessageStream final : public grpc::ClientWriteReactor<proto::MessageBatch>
   void OnDone(const grpc::Status& status) override;
 
  private:
-  /// gRPC keeps a stream whose owner may still write: this says that it won't. Once.
+  /// Releases the hold that keeps the gRPC stream open for writes. Call once.
   void let_go();
 
   const std::shared_ptr<PeerChannel> channel_;

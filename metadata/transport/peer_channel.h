@@ -41,7 +41,7 @@ class PeerChannel : public std::enable_shared_from_this<PeerChannel> {
 
   std::unique_ptr<proto::Peer::Stub> stub();  ///< For one call.
   Nonce nonce() const;
-  /// True when the call was refused for want of the server's nonce, which is known now.
+  /// True if the call was rejected for a missing server nonce, which is now known.
   bool learn_nonce(const grpc::Status& status, const grpc::ClientContext& context);
   CallHeader sign(grpc::ClientContext& context, const CallSubject& subject);
   boost::asio::awaitable<void> run(std::shared_ptr<HelloCall> call);
@@ -76,9 +76,9 @@ class PeerChannel : public std::enable_shared_from_this<PeerChannel> {
   std::deque<std::string> queue_;
   std::size_t queued_bytes_ = 0;
   std::shared_ptr<MessageStream> stream_;
-  bool challenged_ = false;  ///< The stream before this one was refused for its nonce.
+  bool challenged_ = false;  ///< The previous stream was rejected for its nonce.
   std::chrono::steady_clock::time_point retry_at_;
-  grpc::StatusCode refusal_ = grpc::StatusCode::OK;  ///< Why the last stream ended, so as to say it once.
+  grpc::StatusCode refusal_ = grpc::StatusCode::OK;  ///< Why the last stream ended, so that it is logged once.
 };
 
 }  // namespace firn::metadata::transport

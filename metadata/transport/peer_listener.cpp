@@ -28,7 +28,7 @@ using boost::system::error_code;
 
 /// After accept fails for want of descriptors or memory, which only time or a closed connection mends.
 constexpr std::chrono::milliseconds kAcceptPause{100};
-/// gRPC closes what was cut within it.
+/// Enough time for gRPC to close connections that were shut down.
 constexpr std::chrono::milliseconds kRoomPause{20};
 /// An unauthenticated peer can exceed its byte limit between two polls.
 constexpr std::chrono::milliseconds kLookPause{50};

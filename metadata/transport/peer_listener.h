@@ -35,7 +35,7 @@ class PeerListener {
   std::uint16_t port() const { return port_; }
   /// `server` has been started.
   void start(Server server);
-  /// A call has proven itself that came from `peer`, as gRPC names it.
+  /// Marks a connection as authenticated. `peer` is gRPC's name for it.
   void proven(const std::string& peer);
   /// Accepts no more. Before the server is shut down.
   void stop();
@@ -70,7 +70,7 @@ class PeerListener {
   bool stopping_ = false;  ///< The first io thread's, as the next.
   bool looking_ = false;
   std::mutex mutex_;
-  std::vector<Stranger> strangers_;  ///< In the order in which they came. Guarded by mutex_.
+  std::vector<Stranger> strangers_;  ///< In order of arrival. Guarded by mutex_.
 };
 
 /// Where a peer is that gRPC calls so: "ipv4:10.0.0.1:5000", "ipv6:%5B::1%5D:5000". Port 0 for anything else.

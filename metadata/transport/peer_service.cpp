@@ -12,7 +12,7 @@
 namespace firn::metadata::transport {
 namespace {
 
-/// A reactor for a call that is refused.
+/// A reactor for a rejected call.
 template <class Reactor>
 class Refused final : public Reactor {
  public:

@@ -13,12 +13,12 @@ namespace firn::metadata::transport {
 
 struct AdmittedCall {
   CallHeader header;
-  std::string_view key;  ///< The one that the caller has.
+  std::string_view key;  ///< The caller's cluster key.
 };
 
 class OutgoingSnapshot;
 
-/// The serving side: judges each call, then hands it to the hello handler or the endpoint.
+/// The server side. Authenticates each call, then passes it to the heartbeat handler or the endpoint.
 ///
 /// Threads: gRPC's own. Must outlive the server it is registered with.
 class PeerService final : public proto::Peer::CallbackService {
@@ -44,7 +44,7 @@ class PeerService final : public proto::Peer::CallbackService {
   Result<AdmittedCall> admit_member(grpc::CallbackServerContext& context, const CallSubject& subject);
 
   Core& core_;
-  PeerListener& listener_;  ///< Told whose calls are proven.
+  PeerListener& listener_;  ///< Notified of authenticated calls.
   RefusalLog refusals_;
   std::mutex mutex_;
   std::set<OutgoingSnapshot*> snapshots_;

@@ -59,8 +59,8 @@ class Transport final : public PeerTransport {
   std::map<NodeId, std::shared_ptr<PeerChannel>> peers_;
 };
 
-/// gRPC ends its threads for callbacks with the last channel or server that uses them. Were that one let go of in a
-/// callback, the thread would wait for itself, and run on in freed memory. So one channel, to nowhere, is never let go.
+/// gRPC stops its callback threads with the last channel or server. If that were released in a callback, the thread
+/// would join itself and use freed memory. So one dummy channel is never released.
 void keep_callback_threads() {
   struct Call {
     std::shared_ptr<grpc::Channel> nowhere = grpc::CreateChannel("nowhere", nullptr);

@@ -23,7 +23,7 @@ class SilenceGuard {
   }
 
  private:
-  grpc::Alarm alarm_;  // Cancelled when it goes.
+  grpc::Alarm alarm_;  // Cancelled on destruction.
 };
 
 /// One part for the sink. Success and `whole`: it was the last.

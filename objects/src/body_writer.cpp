@@ -102,7 +102,7 @@ bool is_open_ended(const BodySource& source) { return dynamic_cast<const OpenEnd
 Task<> fill_inline(BodySource& source, std::string& bytes) {
   std::size_t filled = 0;
   while (true) {
-    // One byte more than promised is asked for at the end, so that the source gets to check its own end.
+    // Reads one byte past the stated length, so that the source verifies its end.
     std::byte past_the_end{};
     const MutableBytes rest = filled < bytes.size() ? std::as_writable_bytes(std::span(bytes)).subspan(filled)
                                                     : MutableBytes(&past_the_end, 1);
@@ -264,7 +264,7 @@ Task<StoredBody> write_body(const BodyPlace& place, const Integrity* integrity, 
   std::optional<BodyEncryptor> encryptor;
   BodyEncryptor* const encrypting = key != nullptr ? &encryptor.emplace() : nullptr;
   CO_TRY_LET(stored.size_bytes, co_await fill_extent(source, hashing, encrypting, *writer));
-  // Before the last sync: bytes that are not what was promised need not be made durable.
+  // Verify before the final sync: a bad body need not be made durable.
   if (digests) CO_TRY(conclude(*integrity, source, *digests, stored));
   if (encrypting != nullptr) stored.cipher.push_back(encrypting->finish(*key));
   if (digests && digests->has_md5()) hide_md5(place, stored);

@@ -5,9 +5,8 @@
 
 namespace firn::objects {
 
-/// A part made of more slices of its source than this is written anew: copies of ranges of copies would double them
-/// each time. Parts that clients copy are of some 128 MiB, made of 8 MiB. With 10,000 of them an object's record has
-/// 10 MB at most.
+/// A copied part with more slices than this is rewritten, since repeated range copies could double the count each time.
+/// Typical copied parts have 128 MiB in 8 MiB slices. With 10,000 parts, an object's record has at most 10 MB.
 inline constexpr std::size_t kPartSlicesMax = 32;
 /// The same for encrypted runs, whose keys make them larger: 10,000 such parts stay within the runs that a version may
 /// have.

@@ -6,7 +6,7 @@ namespace firn::objects {
 
 namespace {
 
-/// Names taken between two attempts to rotate when the metadata tier refused the first.
+/// The extent ids issued before a rejected lease rotation is retried.
 constexpr std::uint64_t kRetryAfterExtents = 1'000;
 
 }  // namespace

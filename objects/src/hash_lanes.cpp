@@ -17,8 +17,7 @@ constexpr std::size_t kTogetherMax = 16;
 /// Bytes stop waiting for other bodies after this many event loop turns without a new one. The first turn polls the
 /// sockets, and the second reads them.
 constexpr unsigned kQuietTurns = 2;
-/// So many bytes wait one turn more: company halves the long time that they take, and another client may need a moment
-/// to send its next.
+/// This many bytes wait one more turn: hashing with a second body halves their cost, and its client may need a moment.
 constexpr std::size_t kBytesForTurn = 128 * 1024;
 
 }  // namespace

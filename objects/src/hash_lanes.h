@@ -13,8 +13,8 @@ namespace firn::objects {
 
 /// Brings the bodies that stream through one io thread together, so that their MD5s are computed side by side.
 ///
-/// MD5 is most of what a large PUT costs, and a single one can't be sped up. Bytes wait a few turns of the thread's
-/// event loop, no timer, while other bodies' bytes arrive. When one body's have ended, the others' wait for its next.
+/// MD5 dominates the cost of a large PUT, and one stream cannot be parallelised. So bytes wait a few event loop turns,
+/// without a timer, for other bodies. When one body's bytes run out, the others wait for its next ones.
 ///
 /// Threads: one instance per io thread, `here()`; all calls on it.
 class HashLanes {

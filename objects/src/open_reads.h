@@ -12,11 +12,10 @@
 
 namespace firn::objects {
 
-/// Readers that are open, by where the freed queue of their metadata group ended when they found their record: of what
-/// was freed before they need nothing, of what was freed since perhaps all. No clock.
+/// Tracks open readers by the end of their group's free queue at lookup time. A reader needs no extent freed earlier,
+/// but may need any freed later. No clock.
 ///
-/// Threads: any; a mutex is held for a few instructions. Memory: an entry for each place of a queue that open readers
-/// have.
+/// Threads: any; a mutex is held for a few instructions. Memory: one entry per queue position with open readers.
 class OpenReads {
  public:
   using Time = std::chrono::steady_clock::time_point;
@@ -38,7 +37,7 @@ class OpenReads {
   std::map<std::pair<metadata::GroupId, std::uint64_t>, Readers> readers_;  // Guarded by mutex_.
 };
 
-/// Counts for as long as it is there.
+/// Counts as an open read for its lifetime.
 class OpenRead {
  public:
   OpenRead(std::shared_ptr<OpenReads> all, metadata::GroupId group, std::uint64_t next_freed)

@@ -34,9 +34,9 @@ class Admission : public std::enable_shared_from_this<Admission> {
     ~Reservation() { release(); }
     explicit operator bool() const { return admission_ != nullptr; }
     std::uint64_t bytes() const { return bytes_; }
-    /// Parts `bytes` (at most all that is left) off this reservation.
+    /// Splits up to `bytes` off this reservation.
     Reservation split(std::uint64_t bytes);
-    /// Takes over what another one of the same admission has.
+    /// Merges another reservation from the same Admission.
     void join(Reservation other);
     void release();
 
@@ -51,7 +51,7 @@ class Admission : public std::enable_shared_from_this<Admission> {
 
   /// Waits in line, at most `patience`, then Errc::slow_down.
   Task<Reservation> take(std::uint64_t bytes, std::chrono::milliseconds patience);
-  /// Nothing (an empty reservation) when the bytes are not free or somebody waits for them.
+  /// Returns an empty reservation if the bytes are not free, or if others are waiting.
   Reservation try_take(std::uint64_t bytes);
   std::uint64_t used_bytes() const { return used_.load(std::memory_order_relaxed); }
 
@@ -65,7 +65,7 @@ class Admission : public std::enable_shared_from_this<Admission> {
 
   bool use(std::uint64_t bytes);
   void give_back(std::uint64_t bytes);
-  /// Grants from the front of the calling thread's line what is free.
+  /// Grants free memory to the front of the calling thread's queue.
   void serve(Line& line);
   void leave(Line& line, Waiter& waiter);
   void wake(std::size_t thread);

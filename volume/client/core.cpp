@@ -115,7 +115,7 @@ const StripeSet* Core::choose_set(const View& view) {
   if (sets.empty()) return nullptr;
   const std::size_t turn = here().turn++;
   if (const StripeSet* set = find_room(view, turn)) return set;
-  return sets[turn % sets.size()];  // Only trying tells when space is back.
+  return sets[turn % sets.size()];  // Only a write shows whether there is space again.
 }
 
 const StripeSet* Core::find_room(const View& view, std::size_t turn) {

@@ -21,8 +21,8 @@ namespace firn::volume {
 /// State shared by all writers and readers of one client. They own it jointly, so that work in flight can finish after
 /// the client is destroyed.
 ///
-/// Threads: any io thread; `connect`, `install_map` and `map` from anywhere. Each io thread works on its own copy of
-/// the view and looks at one shared number to learn that it is old, so threads don't contend.
+/// Threads: any io thread; `connect`, `install_map` and `map` from any thread. Each io thread has its own view, and
+/// checks a shared generation number for staleness, so threads do not contend.
 class Core : public std::enable_shared_from_this<Core> {
  public:
   using SteadyTime = std::chrono::steady_clock::time_point;
@@ -57,8 +57,8 @@ class Core : public std::enable_shared_from_this<Core> {
   void drive_failed(DriveIndex drive, const Error& failure);
   void record_damaged(const DamagedRecord& record);
 
-  /// Picks a set for a new extent: whole ones first, each in turn, ones with a full drive last. Null when none can take
-  /// it.
+  /// Picks a set for a new extent, round-robin. Sets with all drives in come first, and sets with a full drive last.
+  /// Null if none is writable.
   const StripeSet* choose_set(const View& view);
   /// The drive has no room: new extents of all threads go to sets without it for a while. False: there are none,
   /// and none are expected.

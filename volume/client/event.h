@@ -11,7 +11,7 @@
 
 namespace firn::volume {
 
-/// Wakes the one coroutine that waits for it. A signal nobody waits for is kept, so none is lost; several count as one.
+/// Wakes one waiting coroutine. A signal without a waiter is kept, and repeated signals are coalesced.
 ///
 /// Threads: all calls on one io thread. The waiter is resumed through its executor, never on top of the caller.
 class Event {

@@ -7,13 +7,13 @@
 
 namespace firn::volume {
 
-/// Shards of one stripe at most: what arrays by shard are sized for.
+/// The most shards in a stripe, and the size of per-shard arrays.
 inline constexpr std::size_t kShardsMax = erasure::kDataShardsMax + erasure::kParityShardsMax;
 
 constexpr erasure::ShardMask shard_bit(unsigned shard) { return erasure::ShardMask{1} << shard; }
 inline erasure::ShardMask all_shards(erasure::Shape shape) { return shard_bit(shape.total()) - 1; }
 
-/// The whole blocks around a range of a chunk.
+/// Expands a range of a chunk to block boundaries.
 inline ByteRange whole_blocks(ByteRange range) {
   const std::uint64_t offset = range.offset / kBlockBytes * kBlockBytes;
   return {offset, round_up_to_page(range.end()) - offset};

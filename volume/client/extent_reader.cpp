@@ -10,7 +10,7 @@ namespace {
 
 /// The read-ahead before the caller's second read. Clients of open-ended ranges often disconnect after the head.
 constexpr std::uint64_t kFirstReadBytes = 1ULL << 20;
-/// Grown to by doubling: one whole stripe of k = 4, so that all its drives work at once.
+/// The read-ahead doubles up to one full stripe at k = 4, so that all its drives work in parallel.
 constexpr std::uint64_t kReadAheadBytes = 4ULL << 20;
 /// A reader may hold this much even if the budget is exhausted, so that it always makes progress.
 constexpr std::uint64_t kUnbudgetedBytes = 64ULL << 10;
@@ -98,7 +98,7 @@ void PieceReader::plan_ahead() {
       continue;
     }
     const StripeSet* set = core_->view()->find_set(parts_[part_].set);
-    if (!set) return;  // Waited for once nothing lies before it.
+    if (!set) return;  // The set is awaited once the earlier pieces are consumed.
     auto plan = next_piece(set->shape);
     if (!plan) {
       plan_failure_ = std::move(plan).error();

@@ -29,9 +29,9 @@ class PieceReader final : public ExtentReader {
   };
   /// The piece that begins where the last one ended; `part_` must have bytes left. `shape` is that of its set.
   Result<Plan> next_piece(erasure::Shape shape) const;
-  /// Up to a part whose set the map lacks.
+  /// Stops at a part whose set is not in the map.
   void plan_ahead();
-  /// Another node may have written to a set that this one has not heard of yet.
+  /// Another node may have written to a set that is not in this node's map yet.
   Task<> wait_for_set(SetId set);
   /// The piece's bytes are there, read or rebuilt.
   Task<> arrival(Piece& piece);

@@ -249,7 +249,7 @@ bool StripeWriter::keep_for_group() {
 
 void StripeWriter::send_chunk() {
   name_record(chunk_, extent_, {stripe_, shard_}, owner_);
-  // Set before: the memory of a chunk that needs no append, or whose append has ended, comes back at once.
+  // Set first: a chunk whose append is unnecessary or finished releases its memory immediately.
   if (!whole_stripe_) flight_->keep_spare(true);
   for (auto& chunk : group_) flight_->let_go(std::move(chunk));
   group_.clear();

@@ -31,15 +31,14 @@ class StripeWriter final : public ExtentWriter {
   Task<Admission::Reservation> stripe_memory(std::uint64_t bytes);
   Task<> begin_chunk();
   void start_chunk(std::uint64_t payload_bytes);
-  /// Checksums of the chunk's blocks up to `end`, and, once no other chunk is waited for, their share of the parity
-  /// with that of the group's.
+  /// Checksums the chunk's blocks up to `end`. In a group's last chunk, also adds the group's blocks to the parity.
   void digest(std::uint32_t end);
   /// Checksums of the parity's blocks up to `end`, which no more data will change.
   void digest_parity(std::uint32_t end);
   /// The bytes from `begin` to `end` of the group's chunks, and of the one being filled, go to the parity.
   void add_to_parity(std::uint32_t begin, std::uint32_t end);
   void end_chunk();
-  /// Whether no chunk behind the one being filled goes to the parity with it.
+  /// Whether the current chunk is the last of its parity group.
   bool ends_group() const;
   bool ends_stripe() const { return shard_ + 1 == extent_.shape.data || is_last_chunk(); }
   bool is_last_chunk() const { return position_ - filled_ + chunk_data_bytes() == extent_.length_bytes(); }

@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kResendPause{100};
 /// Longer than a new connection takes, and shorter than the leader needs to notice a silent node.
 std::chrono::milliseconds resend_period(const Client::Options& options) { return options.fence_wait * 2 / 5; }
 
-/// Failures that say nothing against the drive.
+/// False for errors that do not indicate a drive fault.
 bool drive_is_to_blame(Errc code) {
   return code != Errc::drive_full && code != Errc::stale_epoch && code != Errc::cancelled && code != Errc::slow_down;
 }
@@ -82,7 +82,7 @@ Task<> Flight::try_append(RecordMemory& record, RecordPlace place, After after) 
     const bool again = co_await may_resend(appended, unreachable_since);
     if (again) continue;
     if (appended.code() != Errc::stale_epoch) co_return appended;
-    // The epoch may rise again before this map is there: one deadline for all of it.
+    // The epoch may rise again before this map arrives, so all retries share one deadline.
     if (!deadline) deadline = std::chrono::steady_clock::now() + core_->options().fence_wait;
     const bool newer = co_await newer_epoch(to.epoch, *deadline);
     if (!newer) {
@@ -92,7 +92,7 @@ Task<> Flight::try_append(RecordMemory& record, RecordPlace place, After after) 
   }
 }
 
-/// A drive takes a record twice without harm. A request names the drive's opening, so none that was reopened answers.
+/// Appending a record twice is harmless. A request names the drive's opening, so a reopened drive rejects it.
 boost::asio::awaitable<bool> Flight::may_resend(const Result<>& outcome, std::optional<Core::SteadyTime>& since) {
   if (outcome.code() != Errc::drive_unreachable || failure_) co_return false;
   const auto now = std::chrono::steady_clock::now();
@@ -140,7 +140,7 @@ bool Flight::place_is_in(const View& view, std::uint8_t shard) const {
   const StripeSet* set = view.find_set(extent_.set);
   const DriveIndex drive = drives_[shard];
   if (!set || set->shape != extent_.shape || set->members[shard] != drive || !view.map().is_in(drive)) return false;
-  // Another drive in the same place has another identity.
+  // A replacement at the same index has a different UUID.
   const auto then = start_->map().drives.find(drive);
   return then != start_->map().drives.end() && view.map().drives.find(drive)->second.uuid == then->second.uuid;
 }
@@ -256,7 +256,7 @@ boost::asio::awaitable<void> Flight::all_ended() {
 std::optional<Error> Flight::hopeless() const {
   if (failure_) return failure_;
   const int alive = std::popcount(all_shards(extent_.shape) & ~lost_);
-  // One domain holds at least one shard: no map can ask for less than k + 1.
+  // A domain holds at least one shard, so every map requires at least k + 1.
   if (alive > extent_.shape.data) return std::nullopt;
   return error(Errc::durability_unavailable,
                std::to_string(alive) + " shards of the stripe are writable, below the write quorum" + cause_);

@@ -20,8 +20,8 @@ namespace firn::volume {
 
 /// One extent's records on their way to the drives: starts appends and syncs, and knows which shards are safe.
 ///
-/// Threads: one io thread. Shared with the appends and syncs under way, which end by themselves when the writer is
-/// gone. Durability: `settle` answers only for shards whose appends and sync have returned.
+/// Threads: one io thread. Shared with the appends and syncs in flight, which finish even if the writer is destroyed.
+/// Durability: `settle` counts only shards whose appends and sync have completed.
 class Flight : public std::enable_shared_from_this<Flight> {
  public:
   enum class After : std::uint8_t {
@@ -87,7 +87,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
   };
   /// The drive on which a shard continues if its slot moves during the write.
   struct Onward {
-    std::shared_ptr<const View> view;  // Its services are those of the first record sent there.
+    std::shared_ptr<const View> view;  // The view in which the first record was sent there.
     DriveIndex drive;
     DriveService* service() const { return view->service(drive); }
   };
@@ -131,7 +131,7 @@ class Flight : public std::enable_shared_from_this<Flight> {
   erasure::ShardMask begun_ = 0;  // A record was sent to drives_[shard].
   erasure::ShardMask lost_ = 0;
   erasure::ShardMask fenced_ = 0;    // Lost shards whose drive was marked out. They may be omitted.
-  bool map_is_late_ = false;         // The last wait for one was in vain: what is hopeless waits no longer.
+  bool map_is_late_ = false;         // The last wait for a map timed out, so a failed write does not wait again.
   bool has_resent_in_vain_ = false;  // That time counts against `fence_wait`.
   std::string cause_;                // The first loss caused by a drive.
   std::optional<SetEpoch> epoch_;    // The lowest a record was appended under.

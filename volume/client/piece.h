@@ -51,20 +51,20 @@ class Piece {
   /// `range` lies within the shard's data.
   Piece(std::shared_ptr<Core> core, const Extent& extent, const RecordKey& key, ByteRange range);
 
-  /// Asks the shard's own drive, or, when that is known to be out or slow, the others at once. Where there is no memory
-  /// for these, `step` does it.
+  /// Reads the shard's own drive, or the other shards at once if it is out or slow. Without memory for those, `step`
+  /// starts them later.
   void start(LiveReads& live, const std::shared_ptr<Event>& done) { begin(live, done, false); }
   /// Checks the completed reads, and reads more shards if needed. Only for a piece that the caller is waiting for.
   Step step(LiveReads& live, const std::shared_ptr<Event>& done);
 
   /// The time at which the oldest awaited read becomes overdue.
   std::optional<Time> slow_after() const;
-  /// Goes around reads that have outlived it, if the hedge budget allows.
+  /// Hedges overdue reads, if the hedge budget allows.
   void look_for_slow_reads();
 
   /// Once ready.
   ByteView bytes();
-  /// Once failed: not_found when every drive that answers denies the extent, else corrupt.
+  /// After a failure: not_found if no responding drive has the extent, otherwise corrupt.
   Error failure() const;
   /// Reports the shards that their drives do not have.
   void report_missing();
@@ -85,7 +85,7 @@ class Piece {
   std::optional<unsigned> cost(std::uint8_t shard, const View& view, const LiveReads& live) const;
   std::optional<std::uint8_t> cheapest(const View& view, const LiveReads& live) const;
   void ask(std::uint8_t shard, LiveReads& live, const std::shared_ptr<Event>& done);
-  /// Asks the shard's own drive and waits no longer for it than for the others.
+  /// Reads the shard's own drive, but waits no longer for it than for the others.
   void probe(LiveReads& live, const std::shared_ptr<Event>& done);
   /// The shards of `good` that the others are computed from, over all of the wanted blocks.
   struct Stripe {
@@ -105,7 +105,7 @@ class Piece {
   const Extent extent_;
   const RecordKey key_;
   const ByteRange range_;   // In the chunk.
-  const ByteRange blocks_;  // The whole blocks around it.
+  const ByteRange blocks_;  // That range, aligned to blocks.
 
   Admission::Reservation detour_;                  // Before the reads: it is given back after their memory.
   std::vector<std::shared_ptr<ShardRead>> reads_;  // Shared with themselves and other pieces.
@@ -114,7 +114,7 @@ class Piece {
   bool rebuilding_ = false;
   bool hedging_ = false;            // Reads that are overdue don't count any more.
   Time retry_hedge_after_{};        // The budget had none to give.
-  std::shared_ptr<ShardRead> own_;  // The shard itself, read and good.
+  std::shared_ptr<ShardRead> own_;  // The verified read of the wanted shard.
   std::shared_ptr<RebuiltBlocks> rebuilt_;
 };
 

@@ -50,7 +50,7 @@ bool ReadHealth::is_slow(const Drive& drive) const { return drive.stuck >= kStuc
 bool ReadHealth::avoid(DriveIndex drive) const {
   if (drive.value >= drives_.size() || !is_slow(drives_[drive.value])) return false;
   const auto slow = std::ranges::count_if(drives_, [this](const Drive& d) { return is_slow(d); });
-  // Where most are slow the machine is: reading k shards in place of one would make it slower still.
+  // If most drives are slow, the machine is overloaded, and reading k shards instead of one would make it worse.
   return slow == 1 || static_cast<std::size_t>(slow) * 2 < drives_.size();
 }
 

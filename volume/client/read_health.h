@@ -9,16 +9,15 @@
 
 namespace firn::volume {
 
-/// How fast drives answer reads, as one io thread sees it, and how many extra reads it may afford to go around slow
-/// ones.
+/// One io thread's statistics of drive read latency, and its budget for hedged reads.
 ///
 /// Threads: one io thread's own.
 class ReadHealth {
  public:
   using Clock = std::chrono::steady_clock;
 
-  /// A read that takes longer than this is worth asking other drives for: ten times what the typical drive needs. The
-  /// median over drives counts, so a slow drive can't raise its own limit.
+  /// The latency after which a read is hedged: ten times the typical drive's. It uses the median over all drives, so a
+  /// slow drive cannot raise its own limit.
   Clock::duration patience() const { return patience_; }
 
   void started();
@@ -30,8 +29,8 @@ class ReadHealth {
   /// Whether reads should rather go to other drives: several are stuck there, or it is far slower than its peers. Never
   /// so where half of the drives or more are.
   bool avoid(DriveIndex drive) const;
-  /// A slow drive still gets one read now and then, else it could never be seen to recover: true for that one. Nobody
-  /// should wait for it.
+  /// Returns true occasionally for a slow drive, so that a probe read can detect its recovery. Do not wait for that
+  /// read.
   bool probe(DriveIndex drive);
 
   /// Takes one extra read from the budget, which grows with the reads made.
@@ -43,7 +42,7 @@ class ReadHealth {
   struct Drive {
     std::array<Micros, kRecent> recent{};  ///< Recent read latencies, unordered.
     std::size_t reads = 0;
-    Micros typical{};  ///< The median of these, of two the lower: one read that took long says little.
+    Micros typical{};  ///< Their lower median, which ignores a single slow read.
     unsigned stuck = 0;
     Clock::time_point probed{};
   };
@@ -58,13 +57,13 @@ class ReadHealth {
   unsigned finished_since_learned_ = 0;
   double hedges_ = kHedgesMax;
 
-  /// Below this a second read costs more than it saves: a busy but healthy drive answers within it.
+  /// Below this a hedged read costs more than it saves. A busy but healthy drive responds within it.
   static constexpr std::chrono::milliseconds kPatienceMin{20};
   static constexpr float kPatienceFactor = 10;
   /// Going around a drive takes more reads than it spares, k for one where a range is wanted: not worth less than this.
   static constexpr std::chrono::milliseconds kSlowMin{2};
   static constexpr float kSlowFactor = 4;  ///< Peers differ by less, as busy as one of them may be.
-  /// As many as make it stuck: else it would be trusted again once these have returned.
+  /// The number of reads that mark a drive as stuck. With more, it would be trusted again once those complete.
   static constexpr std::size_t kReadsToJudge = 2;
   static constexpr unsigned kLearnEvery = 64;
   static constexpr unsigned kStuckMax = 2;

@@ -21,11 +21,11 @@ struct RecordMemory {
   RecordHeader& header() { return *std::launder(reinterpret_cast<RecordHeader*>(bytes.data())); }
 
   // In this order: memory is freed before its reservation ends.
-  Admission::Reservation reservation;  ///< Empty when the whole stripe has one.
+  Admission::Reservation reservation;  ///< Empty if one reservation covers the stripe.
   Buffer bytes;
 };
 
-/// Which record of an extent: what `Append` needs beyond the extent's own facts.
+/// A record's position within its extent.
 struct RecordPlace {
   std::uint32_t stripe = 0;
   std::uint8_t shard = 0;

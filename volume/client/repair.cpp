@@ -38,8 +38,7 @@ Task<> rewrite_stripe(std::shared_ptr<Core> core, Flight& flight, std::uint32_t 
   co_await check.read();
   if (std::popcount(check.good()) < needed) co_await check.search();
   if (check.gone()) co_return error(Errc::not_found, "no drive has extent " + to_string(flight.extent().id));
-  // A wanted shard may pass its own checksums and still not fit the rest, so it is computed anew, unless the others
-  // don't suffice for that.
+  // A wanted shard may pass its checksums and still disagree with the rest, so recompute it if there are enough others.
   if (std::popcount(check.good() & (~wanted | check.strays())) < needed) wanted &= ~check.good() | check.strays();
   if (wanted == 0) co_return Unit{};
   CO_TRY(check.rebuild(wanted));
@@ -83,7 +82,7 @@ Task<erasure::ShardMask> repair_extent(std::shared_ptr<Core> core, ExtentPart pa
   Result<> failed;
   for (std::uint32_t stripe = 0; stripe < extent.geometry.stripes(); ++stripe) {
     const erasure::ShardMask left = wanted & ~flight->lost();
-    if (left == 0) break;  // No drive takes what would be rebuilt.
+    if (left == 0) break;  // No drive accepts the rebuilt shards.
     const auto done = co_await rewrite_stripe(core, *flight, stripe, left, rewritten);
     if (done.code() == Errc::not_found) co_return done.error();
     if (!done) failed = done;  // A stripe that can't be rebuilt is no reason to leave the others short of a shard.

@@ -15,7 +15,7 @@
 
 namespace firn::volume {
 
-/// Whole blocks of one record, being read from its drive and verified when they are looked at.
+/// A read of full blocks of one record, which are verified on first use.
 ///
 /// Threads: one io thread. Owned by the pieces that need it and by the read itself, so an abandoned read keeps its
 /// memory until the drive responds.
@@ -26,9 +26,9 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   struct Request {
     Extent extent;
     RecordKey key;
-    ByteRange blocks;                               ///< Whole blocks within stored_bytes; none: the header alone.
+    ByteRange blocks;                               ///< Block-aligned, within stored_bytes. Empty: only the header.
     bool tell_damage = true;                        ///< Repair and scrub look for damage themselves.
-    std::optional<DriveIndex> from = std::nullopt;  ///< Unset: where the map has it.
+    std::optional<DriveIndex> from = std::nullopt;  ///< Unset: the drive in the map.
   };
 
   /// Starts reading from the drive that has the record's slot in `view`, or had it before a move. Signals `done` on
@@ -71,7 +71,7 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
   std::shared_ptr<Core> core_;        // Shared: the read may outlive its reader and the client.
   std::shared_ptr<const View> view_;  // Keeps the drive's service alive.
   const Request request_;
-  const Sources sources_;  // Asked in turn: a shard that moves is on either.
+  const Sources sources_;  // Tried in order, since a moving shard may be on either.
   const DriveIndex drive_;
   DriveIndex answered_by_ = drive_;
   std::shared_ptr<Event> done_;  // Shared with the reader, which may go first.

@@ -10,11 +10,11 @@
 
 namespace firn::volume {
 
-/// Wakes readers whose drive lets them wait too long. One coarse timer for all of an io thread's readers: arming one
-/// per read would cost more than the reads that need it. It stops when nobody waits.
+/// Wakes readers whose drive is slow. All readers of an io thread share one coarse timer, since a timer per read would
+/// cost more than it saves. It stops when there are no waiters.
 ///
-/// Threads: one io thread's own. Only the timer's own wait owns the timer: it ends with its io_context, whenever the
-/// watch goes.
+/// Threads: one io thread. The pending wait owns the timer, so the timer ends with its io_context, regardless of the
+/// watch's lifetime.
 class SlowWatch : public std::enable_shared_from_this<SlowWatch> {
  public:
   using Clock = std::chrono::steady_clock;

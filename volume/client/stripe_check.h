@@ -28,7 +28,7 @@ class StripeCheck {
   /// Whether at least k drives responded, and none of them has the record.
   bool gone() const;
 
-  /// As the records name it.
+  /// The bucket in the records' headers.
   BucketId owner() const { return owner_; }
 
   /// Shards among the good ones that do not fit the others: k of them decide, data before parity.

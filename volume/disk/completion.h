@@ -7,7 +7,7 @@
 
 namespace firn::volume {
 
-/// A coroutine that waits for one answer. Lives in that coroutine's frame, so waiting allocates nothing.
+/// A coroutine's wait for one I/O result. Lives in the coroutine's frame, so waiting allocates nothing.
 class Completion {
  public:
   Completion() = default;

@@ -54,7 +54,7 @@ class DriveCalls {
     --unanswered_;
     ++answers_[changes];
   }
-  /// How many writes and flushes, or else reads, were answered.
+  /// The number of completed writes and flushes if `changes`, or else of completed reads.
   std::uint64_t answers(bool changes) const { return answers_[changes]; }
   /// Runs the writes and flushes, or else the reads, that do not go through io_uring.
   CallQueue& transfers(bool changes) { return *transfers_[changes]; }

@@ -32,7 +32,7 @@ class FileDescriptor {
 
 struct OpenedFile {
   std::shared_ptr<FileDescriptor> file;  ///< Shared because it crosses threads in a copyable function.
-  bool direct = true;                    ///< False: the file system refuses O_DIRECT.
+  bool direct = true;                    ///< False if the file system rejects O_DIRECT.
 };
 
 Result<OpenedFile> open_file(const std::string& path, Disk::Open how);

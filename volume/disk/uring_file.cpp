@@ -48,7 +48,7 @@ Task<> UringFile::read_two(ReadPart first, ReadPart second) {
     if (counts[i] < 0 && !is_passing(counts[i])) co_return posix::failure(-counts[i], "read " + path_);
     done[i] = counts[i] < 0 ? 0 : static_cast<std::size_t>(counts[i]);
   }
-  // Short reads are rare: the rest goes the plain way.
+  // Short reads are rare, so finish with ordinary reads.
   CO_TRY(co_await read(first.offset_bytes + done[0], first.into.subspan(done[0])));
   co_return co_await read(second.offset_bytes + done[1], second.into.subspan(done[1]));
 }

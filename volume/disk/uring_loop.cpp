@@ -13,15 +13,15 @@
 namespace firn::volume {
 namespace {
 
-/// Room for what the sessions of one core start in one turn of the loop; when it is full the turn just submits early.
+/// Enough for one core's requests in one turn of the loop. A full queue is just submitted early.
 constexpr unsigned kSubmissionEntriesMax = 512;
 /// Smaller rings take no fewer pages.
 constexpr unsigned kSubmissionEntriesMin = 16;
 /// Completions may pile up while a handler runs. More than fit the ring are kept by the kernel, at a cost.
 constexpr unsigned kCompletionsPerEntry = 8;
 constexpr unsigned kReapBatch = 64;
-/// Threads of the kernel for what can't be done at once: flushes, and writes that find something in their way. Left
-/// alone it has four per core, which one drive that hangs would hold. This many are held by several (kAppendsMax).
+/// Kernel workers for requests that block: flushes and contended writes. One hung drive would occupy the default of
+/// four per core. This limit takes several (kAppendsMax).
 constexpr unsigned kKernelThreadsMax = 1024;
 
 std::string describe(const char* what, int negative_errno) {
@@ -84,7 +84,7 @@ Result<> UringLoop::open(unsigned entries) {
   events_.assign(event_fd);
   answer = io_uring_register_eventfd(&ring_, event_fd);
   if (answer < 0) return error(Errc::io_error, describe("io_uring_register_eventfd", answer));
-  io_uring_register_ring_fd(&ring_);  // Spares a file lookup per call; older kernels refuse, which is fine.
+  io_uring_register_ring_fd(&ring_);  // Saves a file lookup per call. Fails harmlessly on older kernels.
   await_events();
   return {};
 }
@@ -160,8 +160,8 @@ void UringLoop::submit() {
     const int answer = io_uring_submit(&ring_);
     if (answer == -EINTR) continue;
     if (answer == -EAGAIN || answer == -EBUSY || answer == -ENOMEM) {
-      // The kernel is short of memory or completions have piled up: it takes more when those are gone. Handlers must
-      // not run inside a caller that is queueing, so this only makes room.
+      // The kernel is out of memory, or completions have piled up and must be drained first. Handlers must not run
+      // inside a submitting caller, so this only makes room.
       io_uring_get_events(&ring_);
       continue;
     }
@@ -205,7 +205,7 @@ void UringLoop::reap() {
     for (unsigned i = 0; i < count; ++i) {
       answers[i] = {static_cast<Request*>(io_uring_cqe_get_data(entries[i])), entries[i]->res};
     }
-    // Given back before anybody is resumed: a resumed coroutine queues its next request here.
+    // Release the entries before resuming: a resumed coroutine queues its next request here.
     io_uring_cq_advance(&ring_, count);
     for (unsigned i = 0; i < count; ++i) pending_.complete(*answers[i].request, answers[i].result);
   }

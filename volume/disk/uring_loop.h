@@ -66,8 +66,8 @@ class UringLoop {
     io_uring_sqe_set_data(sqe, &await_answer(drive, completion, *sqe));
   }
 
-  /// Describe a read into, or a write of, memory: with the kernel's own note of its pages where there is one, else
-  /// looking for them is a quarter of what the request costs.
+  /// Prepare a read or a write, with a registered buffer if possible. Otherwise pinning the pages is a quarter of the
+  /// request's cost.
   void prepare_read(io_uring_sqe* sqe, int file, MutableBytes into, std::uint64_t offset_bytes);
   void prepare_write(io_uring_sqe* sqe, int file, ByteView bytes, std::uint64_t offset_bytes);
 

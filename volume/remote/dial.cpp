@@ -18,7 +18,7 @@ using asio::ip::tcp;
 using boost::system::error_code;
 
 namespace {
-/// Between looks at whether a name has been looked up.
+/// The polling interval for a DNS lookup.
 constexpr std::chrono::milliseconds kLookEvery{2};
 /// The limit on unfinished lookups per peer. Each holds a thread.
 constexpr std::size_t kLookupsMax = 4;

@@ -67,7 +67,7 @@ class Dial {
   mutable std::atomic<bool> uses_accepted_key_{false};
   mutable std::mutex mutex_;
   PeerAddress peer_;
-  mutable std::vector<std::shared_ptr<NameLookup>> lookups_;  ///< Without an answer.
+  mutable std::vector<std::shared_ptr<NameLookup>> lookups_;  ///< Lookups that have not finished.
 };
 
 /// An established connection. The reader already holds any bytes received after the handshake.
@@ -103,7 +103,7 @@ class DialAttempt {
   const Dial& dial_;
   bool refused_ = false;
   bool looking_up_ = false;
-  // Shared with the timer's handler, which may come after the end.
+  // Shared with the timer's handler, which may outlive the attempt.
   std::shared_ptr<Shared> shared_;
 };
 

@@ -80,8 +80,8 @@ class Link : public std::enable_shared_from_this<Link> {
  public:
   enum class Loss : std::uint8_t {
     ended,    ///< Closed by the peer or the network.
-    silent,   ///< Nothing is heard on it any more.
-    refused,  ///< None can be made: nobody listens there.
+    silent,   ///< The connection timed out.
+    refused,  ///< The connection was refused.
   };
   struct Watch {
     /// `seen` receives the peer's drives on connection and with each later report. `lost` reports a disconnection.
@@ -93,9 +93,9 @@ class Link : public std::enable_shared_from_this<Link> {
 
   /// Begins to connect.
   void wake();
-  /// Until the answer, or the failure, is in `call`.
+  /// Waits until `call` has its response or error.
   boost::asio::awaitable<void> ask(Call& call);
-  /// Ends the connection: what is under way fails. The next call makes another.
+  /// Closes the connection, and fails the calls in flight. The next call reconnects.
   void disconnect(Error why);
   boost::asio::awaitable<void> stop();
 
@@ -116,7 +116,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void check_silence(Time now);
   void check_deadlines(Time now);
   void finish(std::uint32_t request, Result<> outcome);
-  void fail_all(const Error& why);  ///< That wait for a connection.
+  void fail_all(const Error& why);  ///< Fails the calls that wait for a connection.
   boost::asio::awaitable<void> pause();
 
   boost::asio::io_context& io_;
@@ -139,7 +139,7 @@ class Link : public std::enable_shared_from_this<Link> {
   std::unique_ptr<wire::FrameWriter> writer_;
   Event sender_ended_;
   Event ticker_ended_;
-  std::vector<Call*> waiting_;  ///< For the connection.
+  std::vector<Call*> waiting_;  ///< Calls that wait for the connection.
   CallTable calls_;
   Time asked_;  ///< When the first of the calls under way was.
 };

@@ -13,9 +13,9 @@
 
 namespace firn::volume {
 
-/// One peer: its links, one per io thread, and what is known of it.
+/// One peer: its status, and one link per io thread.
 ///
-/// Threads: any, except where said. Shared by its owner and the drives it serves, which are held on to in no order.
+/// Threads: any, unless noted. Shared by its owner and its drives, which may be released in any order.
 class Peer : public std::enable_shared_from_this<Peer> {
  public:
   Peer(Runtime& runtime, std::shared_ptr<Dial> dial, std::shared_ptr<const RemoteDrives::Events> events);
@@ -47,7 +47,7 @@ class Peer : public std::enable_shared_from_this<Peer> {
   const std::shared_ptr<const RemoteDrives::Events> events_;  // Shared with the other peers.
   std::vector<std::shared_ptr<Link>> links_;                  ///< Each its io thread's.
   std::map<DriveIndex, wire::ServedDrive> drives_;            ///< The first io thread's.
-  std::set<std::string> said_;                                ///< Why it is not reachable, as the log has it already.
+  std::set<std::string> said_;                                ///< The connection errors that are already logged.
   mutable std::mutex mutex_;
   PeerStatus status_;
 };

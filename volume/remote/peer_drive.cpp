@@ -12,7 +12,7 @@ using wire::FrameKind;
 
 namespace {
 
-/// Between a refusal and the next try; doubles up to the second. A busy drive has done tens of records by then.
+/// The exponential backoff after a rejection. A busy drive completes tens of records in that time.
 constexpr std::chrono::milliseconds kRefusedPauseMin{20};
 constexpr std::chrono::milliseconds kRefusedPauseMax{1'000};
 
@@ -29,7 +29,7 @@ PeerDrive::PeerDrive(std::shared_ptr<Peer> peer, const wire::ServedDrive& drive)
 
 Task<> PeerDrive::ask(Call& call, std::uint64_t record_bytes) {
   CO_TRACE_CONTEXT(call.traced);
-  // Without a turn in time it goes all the same: the peer has a bound of its own.
+  // Send even if the wait times out: the peer has its own limit.
   const auto turn = co_await turns_->take(wire::weight(record_bytes), kTurnPatience);
   for (auto pause = kRefusedPauseMin;; pause = std::min(2 * pause, kRefusedPauseMax)) {
     co_await peer_->ask(call);

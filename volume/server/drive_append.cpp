@@ -172,7 +172,7 @@ Error LocalDrive::write_failed(Lane& lane, const Reserved& reserved, const Error
     fence_locked(failure);
     return error(Errc::io_error, failure.detail);
   }
-  // Nothing may follow the hole: a scan looks only so far ahead.
+  // No record may follow the hole, because a scan crosses only small gaps.
   if (lane.current == reserved.segment) {
     closing_.push_back(std::move(lane.current));
     lane.current.reset();
@@ -218,8 +218,8 @@ Task<> LocalDrive::flush_to(std::uint64_t target) {
   }
 }
 
-/// Lets writes that are about to complete come into the flush that begins: the event loop turns until two turns have
-/// brought none. A device's flush costs far more than that, and beside a busy one each flush saved is a client's time.
+/// Lets nearly complete writes join the next flush: yields until two turns of the event loop complete none. A device
+/// flush costs far more, and on a busy device each saved flush reduces client latency.
 boost::asio::awaitable<void> LocalDrive::gather_writes() {
   constexpr unsigned kQuietTurns = 2;
   constexpr unsigned kTurnsMax = 16;
@@ -233,7 +233,7 @@ boost::asio::awaitable<void> LocalDrive::gather_writes() {
 }
 
 LocalDrive::Flush LocalDrive::take_flush() {
-  // Only completed writes are in here, so the flush submitted next answers for all of them.
+  // These writes are all complete, so the next flush covers them.
   Flush flush{.segments = {}, .records = std::move(unsynced_), .target = written_, .bytes = unsynced_bytes_};
   unsynced_.clear();
   const auto take = [&flush](const std::shared_ptr<OpenSegment>& segment) {
@@ -263,7 +263,7 @@ Task<> LocalDrive::run_flush(Flush flush) {
       std::ranges::move(flush.records, std::back_inserter(unsettled_));
       unsynced_bytes_ -= flush.bytes;
     } else {
-      // The kernel may have dropped the pages it could not write: nothing of this flush is to be trusted, now or later.
+      // The kernel may have dropped the pages that it could not write, so a later flush proves nothing about them.
       fence_locked(outcome.error());
     }
     room_.notify_all(wakeups);
@@ -271,12 +271,12 @@ Task<> LocalDrive::run_flush(Flush flush) {
   }
   if (!outcome) co_return error(Errc::io_error, outcome.error().detail);
   const auto settled = co_await settle();
-  // They are safe, and found, without the index: a start after a crash scans for them.
+  // The records are durable and readable without the index. Crash recovery scans for them.
   if (settled.code() == Errc::drive_full) co_return Unit{};
   co_return settled;
 }
 
-/// Brings what was flushed into the index.
+/// Adds the flushed records to the index.
 Task<> LocalDrive::settle() {
   {
     const std::lock_guard lock(mutex_);
@@ -332,7 +332,7 @@ void LocalDrive::forget_copy(const Result<RecordRow>& copy, std::chrono::steady_
   if (!copy || !segments_.contains(copy->segment)) return;
   segments_.remove_live(*copy, now);
   SegmentTable::Segment& segment = segments_.at(copy->segment);
-  segment.damaged = false;  // Perhaps this was what kept it from being rewritten.
+  segment.damaged = false;  // This record may have blocked the segment's rewrite.
   batch.put(copy->segment, segment.row);
 }
 

@@ -19,7 +19,7 @@ bool may_be_in_an_empty_one(const std::string& name) {
   return is_harmless_entry(name) || name == kLockFile || name == kIdentityTemporary || name == kRestoreMark;
 }
 
-/// Whether the place of some segment's first record has ever been written.
+/// Whether any segment has ever had its first record written.
 Task<bool> has_records(Disk& disk, std::string segments) {
   auto names = co_await disk.list(segments);
   if (!names && names.code() == Errc::not_found) co_return false;

@@ -12,8 +12,8 @@
 namespace firn::volume {
 namespace {
 
-/// Appended since the last flush of the index: what a start after a crash must scan. Together with the pause below it
-/// is at most 64 MiB or what the drive writes in a second, whichever is more.
+/// Limits the bytes appended since the last index flush, which crash recovery must scan. With the pause below, that is
+/// at most 64 MiB or one second of writes, whichever is more.
 constexpr std::uint64_t kUnindexedBytesMax = 64ULL << 20;
 constexpr std::chrono::seconds kIndexFlushPause{1};
 
@@ -21,7 +21,7 @@ constexpr std::chrono::seconds kIndexFlushPause{1};
 constexpr std::chrono::milliseconds kDescriptorPause{50};
 /// Between attempts while the drive has no space.
 constexpr std::chrono::seconds kSpacePause{1};
-/// Enough for the file of epochs and what the file system needs beside it.
+/// Enough for the epochs file and the file system's overhead.
 constexpr std::size_t kReserveFileBytes = 64U << 10;
 
 /// Rows handed over at once; more would hold one of the drive's threads for long.
@@ -38,7 +38,7 @@ Task<T> ask(DriveCalls& calls, std::shared_ptr<Index> index, std::function<Resul
   return calls.run(std::move(work));
 }
 
-/// One at least, each so small that one call looks it up.
+/// Returns at least one batch, each small enough for one lookup call.
 template <class T>
 std::vector<std::vector<T>> in_batches(const std::vector<T>& all) {
   std::vector<std::vector<T>> batches;
@@ -91,8 +91,7 @@ Task<> LocalDrive::write_index(IndexBatch batch, std::vector<Written> records) {
   return write_owed();
 }
 
-/// A full drive is a healthy one: RocksDB keeps what it could not flush, and writes it to a new file when there is
-/// space.
+/// A full drive is still healthy. RocksDB keeps the unflushed data, and writes it to a new file when there is space.
 Task<> LocalDrive::write_owed() {
   auto written = index_->write_at_once(owed_->batch);
   Result<> outcome;
@@ -118,7 +117,7 @@ Task<> LocalDrive::write_owed() {
 }
 
 void LocalDrive::found_no_space() {
-  room_.notify_all();  // Appends are refused from now on.
+  room_.notify_all();  // Appends are rejected from now on.
   if (std::exchange(awaiting_space_, true)) return;
   log::warn("{}: {} is full: it rejects writes until space is freed", directory_, spelled(identity_.index));
   run_in_background(&LocalDrive::await_space);
@@ -174,7 +173,7 @@ Task<> LocalDrive::remove(std::vector<ExtentId> extents) {
   std::sort(extents.begin(), extents.end());
   extents.erase(std::unique(extents.begin(), extents.end()), extents.end());
   for (const std::vector<ExtentId>& batch : in_batches(extents)) {
-    // Appends wait for the turn, too: the drive is asked before it, and in turn all is found in memory.
+    // Appends also wait for the index turn, so warm the cache before taking it.
     CO_TRY(co_await look_up(batch));
     CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());
     {
@@ -239,7 +238,7 @@ Task<> LocalDrive::remove_batch_left(std::vector<RecordKey> keys, SetEpoch until
   co_return co_await remove_rows(std::move(rows));
 }
 
-/// In turn.
+/// Requires the index turn.
 Task<> LocalDrive::remove_rows(std::vector<Index::Row> rows) {
   if (rows.empty()) co_return Unit{};
   IndexBatch batch;
@@ -255,7 +254,7 @@ Task<> LocalDrive::remove_rows(std::vector<Index::Row> rows) {
     }
     for (const SegmentId id : touched) {
       SegmentTable::Segment& segment = segments_.at(id);
-      segment.damaged = false;  // Perhaps this was what kept it from being rewritten.
+      segment.damaged = false;  // This record may have blocked the segment's rewrite.
       batch.put(id, segment.row);
     }
   }
@@ -307,7 +306,7 @@ Task<> LocalDrive::recovery_noted() {
 Task<> LocalDrive::rebuild_noted() {
   {
     const std::lock_guard lock(mutex_);
-    stats_.rebuilt = false;  // Though a full drive will tell it once more at its next start.
+    stats_.rebuilt = false;  // A full drive reports it again at its next start.
   }
   IndexBatch batch;
   batch.remove_rebuilt();
@@ -334,7 +333,7 @@ std::map<RecordKey, RecordInfo> LocalDrive::pending_after(const RecordKey& after
   return records;
 }
 
-/// In turn. A full drive has a reserve for them; if that was not enough, they are written when there is space.
+/// Requires the epochs turn. A full drive uses its reserve. If that is not enough, the write waits for space.
 Task<> LocalDrive::write_epochs() {
   const std::string path = directory_ + "/" + kEpochsFile;
   std::string content;
@@ -396,7 +395,7 @@ Task<> LocalDrive::raise_epoch(SetId set, SetEpoch epoch) {
     const std::lock_guard lock(mutex_);
     if (fence_reason_ || stopping_) co_return refusal();
     SetEpoch& known = epochs_[set];
-    // Refused from now on, also should the file fail to be written: an older epoch is never right again.
+    // Reject older epochs from now on, even if the file cannot be written. They never become valid again.
     epochs_owed_ |= epoch > known;
     known = std::max(known, epoch);
   }

@@ -136,7 +136,7 @@ Task<> Opening::rebuild_index() {
   co_return co_await rebuild.run();
 }
 
-/// Part of the index turned out to be damaged: what was read of it counts for nothing.
+/// Discards everything read so far, because part of the index is damaged.
 Task<> Opening::start_over() {
   parts_.segments = SegmentTable();
   parts_.open_segments.clear();
@@ -187,7 +187,7 @@ Task<> Opening::mark_open() {
   const std::string mark = make_clean_file(parts_.identity.drive, DriveEnd::open);
   if (marked) marked = co_await parts_.disk->replace_small(path(kCleanFile), mark);
   if (marked) co_return Unit{};
-  // On a full drive: without a mark the next start looks at all segments.
+  // The drive is full. Without a mark, the next start scans all segments.
   CO_TRY(co_await parts_.disk->remove(path(kCleanFile)));
   co_return co_await parts_.disk->sync_directory(parts_.directory);
 }
@@ -290,7 +290,7 @@ Task<std::shared_ptr<Drive>> open_drive(Runtime& runtime, Disk& disk, std::strin
                                                                         .index_options = std::move(index_options)}));
   auto opened = co_await opening->run();
   if (opened) co_return opened;
-  // To close the index may take the drive.
+  // Closing the index may block on the drive.
   std::function<Result<>()> close = [opening = std::move(opening)]() mutable -> Result<> {
     opening.reset();
     return {};

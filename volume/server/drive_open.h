@@ -8,7 +8,7 @@
 
 namespace firn::volume {
 
-/// Drive::open, with a say in where the index lives: tests keep it in memory.
+/// Drive::open with index options, so that tests can keep the index in memory.
 Task<std::shared_ptr<Drive>> open_drive(Runtime& runtime, Disk& disk, std::string directory, Drive::Options options,
                                         Index::Options index_options);
 

@@ -18,7 +18,7 @@ namespace firn::volume {
 struct DriveParts {
   Runtime& runtime;
   std::shared_ptr<DriveCalls> calls;
-  std::shared_ptr<Disk> disk;  ///< By `calls`.
+  std::shared_ptr<Disk> disk;  ///< Runs its blocking calls through `calls`.
   std::string directory;
   DriveIdentity identity;
   Drive::Options options;

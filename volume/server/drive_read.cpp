@@ -37,7 +37,7 @@ Task<RecordBytes> LocalDrive::read(RecordKey key, ByteRange range) {
   auto bytes = co_await read_at(key, row, range);
   const bool silent = bytes.code() == Errc::request_timeout;
   if (silent || bytes.code() == Errc::io_error) note_unreadable(key, bytes.error());
-  // It may be one bad sector that a disk reads again and again.
+  // The disk may just be retrying one bad sector.
   if (silent) bytes = error(Errc::io_error, bytes.error().detail);
   if (bytes || bytes.code() != Errc::corrupt) co_return bytes;
   // Rewriting may have moved it between look-up and read.
@@ -46,7 +46,7 @@ Task<RecordBytes> LocalDrive::read(RecordKey key, ByteRange range) {
   co_return co_await read_at(key, again, range);
 }
 
-/// A bad sector costs a record, which repair makes anew elsewhere. Several mean that the drive fails.
+/// A bad sector loses one record, which repair rebuilds elsewhere. Several mean that the drive is failing.
 void LocalDrive::note_unreadable(const RecordKey& key, const Error& why) {
   constexpr std::size_t kUnreadableMax = 3;
   const std::lock_guard lock(mutex_);
@@ -93,8 +93,8 @@ Task<DriveUsage> LocalDrive::usage() {
   const std::uint64_t reachable =
       segments_.size() * segment_bytes - unallocated + usable / kGrowthStepBytesMin * kGrowthStepBytesMin;
   DriveUsage usage;
-  // One segment is kept for rewriting. Objects never get it: it is no capacity, and not in use when rewriting has it.
-  // The first segment is filled without one.
+  // One segment is reserved for rewrites, and counts as neither capacity nor usage. The first segment is filled without
+  // that reserve.
   usage.capacity_bytes =
       reachable < segment_bytes ? reachable : std::max<std::uint64_t>(reachable / segment_bytes - 1, 1) * segment_bytes;
   usage.allocated_bytes = std::min(segments_.occupied_segments() * segment_bytes - unallocated, usage.capacity_bytes);

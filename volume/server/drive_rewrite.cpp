@@ -20,7 +20,7 @@ constexpr std::uint64_t kShortShare = 20;
 constexpr std::uint64_t kShortSegmentsMin = 2;
 /// Moved before they are flushed and the index is repointed, together.
 constexpr std::size_t kMovesMax = 64;
-/// After it found no room: every append that a full drive refuses would otherwise have it read a segment in vain.
+/// The pause after a rewrite finds no space. Otherwise every rejected append would trigger a useless segment read.
 constexpr std::chrono::seconds kRestWhenFull{1};
 
 }  // namespace
@@ -36,7 +36,7 @@ Task<std::optional<SegmentId>> LocalDrive::pick_for_rewriting() {
   const auto picked = segments_.emptiest(identity_.segment_bytes / 100 * percent);
   if (!picked) co_return picked;
   segments_.at(*picked).use = SegmentTable::Use::reclaimed;
-  segments_.at(*picked).damaged = true;  // Until it is emptied, or what is damaged is repaired or removed meanwhile.
+  segments_.at(*picked).damaged = true;  // Until it is emptied, or the damaged record is repaired or removed.
   co_return picked;
 }
 

@@ -132,7 +132,7 @@ boost::asio::awaitable<void> LocalDrive::save_scrub_round() {
   if (!saved) log::warn("{}: cannot save the scrub progress: {}", directory_, saved.error().detail);
 }
 
-/// The step that ends at a share of what the drive holds is due when that share of the period has passed.
+/// A step that ends at a fraction of the drive's data is due after the same fraction of the period.
 std::chrono::milliseconds LocalDrive::until_scrub_step() {
   const std::lock_guard lock(mutex_);
   ScrubRound& round = stats_.scrub;

@@ -78,7 +78,7 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::take_segment(bool may_take_the_sp
       if (may_take_the_spare ? !only : only || segments_.free_segments() > 1) id = segments_.take_free();
     }
     if (id) co_return co_await begin_incarnation(*id);
-    // None to spare: make one more, which is then free, and look again.
+    // No spare segment: create one and retry.
     CO_TRY(co_await create_segment());
   }
 }
@@ -227,7 +227,7 @@ Task<> LocalDrive::seal_closing() {
   for (auto& segment : full) {
     {
       const std::lock_guard lock(mutex_);
-      if (!segment->quiet()) continue;  // The append that is under way wakes us again when it is settled.
+      if (!segment->quiet()) continue;  // The append in flight triggers another pass when it is indexed.
     }
     // The others can be sealed all the same.
     if (auto sealed = co_await seal(segment); !sealed) outcome = std::move(sealed);
@@ -235,7 +235,7 @@ Task<> LocalDrive::seal_closing() {
   co_return outcome;
 }
 
-/// Nothing where some of it can't be read: without a summary, a rebuild of the index looks at the records themselves.
+/// Nothing if part of the segment is unreadable. Without a summary, an index rebuild scans the records.
 Task<std::optional<std::vector<SummaryEntry>>> LocalDrive::summary_of(std::shared_ptr<OpenSegment> segment) {
   std::optional<std::vector<SummaryEntry>> entries;
   {
@@ -248,7 +248,7 @@ Task<std::optional<std::vector<SummaryEntry>>> LocalDrive::summary_of(std::share
   auto scanned = co_await scan_segment(segment->file(), segment->identity(), kFirstRecordOffset, ScanDepth::blocks);
   if (!scanned && scanned.code() != Errc::io_error) co_return std::move(scanned).error();
   if (!scanned || scanned->unreadable) co_return std::optional<std::vector<SummaryEntry>>{};
-  // Beyond the tail there may be some from before a power loss, which nobody knows.
+  // There may be unindexed records beyond the tail, from before a power loss.
   std::erase_if(scanned->entries, [&](const SummaryEntry& entry) { return entry.end_bytes() > segment->tail_bytes(); });
   co_return std::optional(std::move(scanned->entries));
 }

@@ -15,7 +15,7 @@ constexpr std::size_t kUnreadableHeadersMax = 3;
 /// Rows written together; the segment's own row comes with the last of them.
 constexpr std::size_t kBatchRecords = 4096;
 
-/// Not where its segment lives another life.
+/// False if the row's segment has another incarnation now.
 bool is_there(SegmentTable& segments, const RecordRow& row) {
   return segments.contains(row.segment) && segments.at(row.segment).row.incarnation == row.incarnation;
 }
@@ -30,7 +30,7 @@ bool is_newer(SegmentTable& segments, const RecordRow& row, std::uint64_t birth,
 std::vector<SummaryEntry> last_of_each_key(const std::vector<SummaryEntry>& entries) {
   std::vector<SummaryEntry> last = entries;
   const auto by_key = [](const SummaryEntry& a, const SummaryEntry& b) {
-    return std::pair(a.key(), b.page) < std::pair(b.key(), a.page);  // The highest place first.
+    return std::pair(a.key(), b.page) < std::pair(b.key(), a.page);  // The highest offset first.
   };
   const auto same_key = [](const SummaryEntry& a, const SummaryEntry& b) { return a.key() == b.key(); };
   std::sort(last.begin(), last.end(), by_key);

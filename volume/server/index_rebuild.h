@@ -24,8 +24,8 @@ struct IndexedRecords {
   std::vector<Copies> copies;
 };
 
-/// Puts records found in a segment into the index, unless a newer copy is there, with the segment's row: its mark
-/// becomes `mark_bytes`. From which lease on they came back is written with them, and into `parts.stats`. May block.
+/// Indexes the records found in a segment, unless a newer copy exists, and sets the segment row's mark to `mark_bytes`.
+/// Their lowest lease is stored with them, and in `parts.stats`. May block.
 Result<IndexedRecords> index_entries(DriveParts& parts, const SegmentIdentity& segment,
                                      const std::vector<SummaryEntry>& entries, std::uint64_t mark_bytes);
 
@@ -37,7 +37,7 @@ Task<> take_sound_copies(std::shared_ptr<DriveParts> parts, std::vector<Copies> 
 Task<> reopen_segment(DriveParts& parts, SegmentIdentity identity, std::shared_ptr<DiskFile> file,
                       std::uint64_t tail_bytes);
 
-/// For each step of opening a drive: an index may have much to catch up with, and a segment many records.
+/// The timeout for each step of opening a drive. An index may be far behind, and a segment may have many records.
 inline constexpr std::chrono::minutes kOpenPatience{5};
 
 /// Runs `work`, which may block on the drive and outlive its caller.
@@ -67,7 +67,7 @@ class IndexRebuild {
   DriveParts& parts_;
   const std::vector<SegmentId> present_;
   std::vector<SegmentIdentity> taken_;  ///< In order of birth.
-  /// When the last record of each was appended; one that was moved keeps its time.
+  /// The time of each segment's last append. A moved record keeps its original time.
   std::unordered_map<SegmentId, std::uint64_t> appended_unix_ms_;
   std::uint64_t records_ = 0;
 };

@@ -76,12 +76,12 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
  private:
   /// One stream of appends: clients' or rewriting's.
   struct Lane {
-    bool may_take_the_spare = false;  ///< Rewriting may take the last free segment: that is what it is kept for.
+    bool may_take_the_spare = false;  ///< The last free segment is reserved for rewrites.
     std::shared_ptr<OpenSegment> current;
     std::shared_ptr<OpenSegment> prepared;     ///< Its header is on disk.
     bool preparing = false;                    ///< The next segment, or more space in `current`.
     std::uint64_t grown_ahead_from_bytes = 0;  ///< The size of `current` at the last early growth request.
-    bool prepared_ahead = false;               ///< Asked for while `current` was filling.
+    bool prepared_ahead = false;               ///< Requested while `current` was filling.
     std::uint64_t attempts = 0;                ///< The number of finished preparations.
     std::optional<Error> refusal;              ///< The error of the last preparation, if it failed.
   };
@@ -156,7 +156,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   std::map<RecordKey, RecordInfo> pending_after(const RecordKey& after) const;
   /// The lock for changing the index. Errc::drive_full while the previous change is waiting for space.
   Task<AsyncTurn::Pass> take_index_turn();
-  /// In turn. Errc::drive_full: the change is kept, and made before any other.
+  /// Requires the index turn. Errc::drive_full: the change is kept, and written before any other.
   Task<> write_index(IndexBatch batch, std::vector<Written> records = {});
   Task<> write_owed();
   void found_no_space();  ///< mutex_ held.
@@ -176,7 +176,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   Task<RecordBytes> read_at(const RecordKey& key, const RecordRow& row, ByteRange range);
   bool report_damage(const DamagedRecord& record, const Error& reason);  ///< Returns whether it was accepted.
 
-  // Reading all of it, asked or on schedule: drive_scrub.cpp.
+  // Scrubbing, on request or on schedule: drive_scrub.cpp.
   Task<> scrub_record(const RecordInfo& record, ScrubReport& report);
   Task<> keep_scrubbing();
   Task<> load_scrub_round();
@@ -225,7 +225,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   static boost::asio::awaitable<void> background(std::shared_ptr<LocalDrive> drive, Gate::Pass pass,
                                                  Task<> (LocalDrive::*work)());
   void report(const Result<>& outcome) const;  ///< For background work, which has no caller.
-  Error refusal() const;                       ///< mutex_ held: why appends are refused.
+  Error refusal() const;                       ///< Why appends are rejected. Requires mutex_.
   void fence_locked(const Error& reason);      ///< mutex_ held.
   void note_unreadable(const RecordKey& key, const Error& why);
   std::string segment_path(SegmentId id) const { return volume::segment_path(directory_, id); }
@@ -274,9 +274,9 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   bool background_flush_ = false;      ///< Requested, but not started yet.
   std::uint64_t unindexed_bytes_ = 0;  ///< Appended since the index was last flushed.
   std::chrono::steady_clock::time_point index_flushed_at_;
-  bool index_full_ = false;      ///< There is no space for `owed_`: appends are refused.
+  bool index_full_ = false;      ///< There is no space for `owed_`, so appends are rejected.
   bool epochs_owed_ = false;     ///< The file of epochs is older than `epochs_`.
-  bool awaiting_space_ = false;  ///< For one of these.
+  bool awaiting_space_ = false;  ///< One of these writes is waiting for space.
   bool janitor_wanted_ = false;
   bool janitor_running_ = false;
   bool rewrite_running_ = false;

@@ -23,8 +23,8 @@ class ServedDrives {
   void serve(std::shared_ptr<DriveService> service, Uuid uuid);
   void withdraw(DriveIndex drive);
   std::vector<wire::ServedDrive> list() const;
-  /// The drive for one request, which counts there until the pointer is gone. Errc::drive_out when there is none,
-  /// slow_down when it has too much to do already and the request is `refusable`.
+  /// The drive for one request, which counts against it until the pointer is released. Errc::drive_out if it is not
+  /// served; slow_down if it is overloaded and the request is `refusable`.
   Result<std::shared_ptr<DriveService>> use(DriveIndex drive, std::uint64_t record_bytes, bool refusable = true) const;
   /// Errc::drive_out for another opening too.
   Result<std::shared_ptr<DriveService>> use(const wire::DriveRequest& target, std::uint64_t record_bytes,

@@ -31,7 +31,7 @@ struct ShardServerShared {
   std::shared_ptr<wire::TlsFiles> tls;  ///< Null: plain.
   ServedDrives drives;
   std::uint64_t answer_bytes_max = 0;
-  std::atomic<std::uint64_t> answer_bytes{0};  ///< That peers have yet to take, by their wire::weight.
+  std::atomic<std::uint64_t> answer_bytes{0};  ///< The wire::weight of all unsent responses.
   std::atomic<std::size_t> connections{0};
   RefusalLog refusals;
 };
@@ -47,7 +47,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   boost::asio::awaitable<void> run();
   /// Stops accepting requests. Requests in flight still get responses.
   void finish();
-  /// Ends it for another's sake. False if the peer has proven itself, or it ends already.
+  /// Evicts this connection. False if the peer is authenticated, or if it is already closing.
   bool make_room();
 
  private:
@@ -79,14 +79,14 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   Result<> take_plain(const wire::Frame& frame);
   /// Runs a request beside the others.
   void start(std::uint32_t request, boost::asio::awaitable<void> work);
-  // Each does the work, then answers.
+  // Each runs the request, then responds.
   static boost::asio::awaitable<void> carry_out(Self self, wire::FrameKind kind, std::uint32_t request, Task<> work);
   static boost::asio::awaitable<void> read(Self self, std::uint32_t request, Task<RecordBytes> work);
   static boost::asio::awaitable<void> list(Self self, std::uint32_t request, Task<wire::ListAnswer> work);
   static boost::asio::awaitable<void> usage(Self self, std::uint32_t request, Task<DriveUsage> work);
   /// Sends an empty response, or the error.
   static boost::asio::awaitable<void> answer(Self self, wire::FrameKind kind, std::uint32_t request, Result<> outcome);
-  /// Returns when the connection is done with the answer.
+  /// Returns when the connection no longer needs the response.
   boost::asio::awaitable<void> deliver(Answer& answer);
 
   boost::asio::io_context& io_;
@@ -101,7 +101,7 @@ class ShardConnection : public std::enable_shared_from_this<ShardConnection> {
   bool finishing_ = false;
   bool ended_ = false;
   std::uint32_t peer_node_ = 0;               ///< Only a claim until the peer authenticates. 0: unknown.
-  std::size_t under_way_ = 0;                 ///< Requests, until they are answered.
+  std::size_t under_way_ = 0;                 ///< Requests in flight.
   std::size_t answering_ = 0;                 ///< How many of them have a response waiting to be sent.
   std::optional<wire::TraceBody> announced_;  ///< The span of the next request.
   Alive alive_;

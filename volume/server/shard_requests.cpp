@@ -13,7 +13,7 @@ namespace firn::volume {
 namespace asio = boost::asio;
 using wire::FrameKind;
 
-/// Waits until the connection is done with an answer.
+/// Waits until the connection no longer needs a response.
 class ShardConnection::Answer final : public wire::Outgoing {
  public:
   void written() override { written_.signal(); }

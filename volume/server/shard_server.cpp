@@ -40,7 +40,7 @@ class Server final : public ShardServer {
     explicit Lane(asio::io_context& context) : io(context), gate(context.get_executor()) {}
     asio::io_context& io;
     Gate gate;
-    std::vector<ShardConnection*> connections;  ///< In the order in which they came.
+    std::vector<ShardConnection*> connections;  ///< In order of arrival.
   };
 
   asio::awaitable<void> accept_connections();
@@ -126,7 +126,7 @@ asio::awaitable<void> Server::run_connection(Lane& lane, tcp::socket socket) {
   shared->connections.fetch_sub(1);
 }
 
-/// Ends the lane's first connection whose peer has not proven itself yet. False when all have.
+/// Closes the lane's oldest unauthenticated connection. False if there is none.
 asio::awaitable<bool> Server::make_room(Lane& lane) {
   co_return std::ranges::any_of(lane.connections, [](ShardConnection* connection) { return connection->make_room(); });
 }

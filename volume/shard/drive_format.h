@@ -37,7 +37,7 @@ Result<SetEpochs> parse_epochs_file(ByteView content, const Uuid& drive);
 
 /// How the drive was left, by `firn.clean`.
 enum class DriveEnd : std::uint8_t {
-  unknown,  ///< Any segment that the index does not call sealed may have records that it lacks.
+  unknown,  ///< Any segment that is not sealed in the index may have unindexed records.
   open,     ///< Segments that it calls free have none.
   clean,    ///< The index is complete.
 };
@@ -53,7 +53,7 @@ std::string segment_file_name(SegmentId segment);
 bool parse_segment_file_name(std::string_view name, SegmentId& segment);
 /// `directory` is the drive's root.
 std::string segment_path(const std::string& directory, SegmentId segment);
-/// As the drive names its segment, in the life that the index knows. Without `row` that is left open.
+/// The segment's identity, with the incarnation from its index row. Without `row`, the incarnation is unspecified.
 SegmentIdentity segment_identity(const DriveIdentity& drive, SegmentId segment, const SegmentRow& row = {});
 
 }  // namespace firn::volume

@@ -54,7 +54,7 @@ class FlushWatch final : public rocksdb::EventListener {
     const std::lock_guard lock(mutex_);
     return failures_;
   }
-  /// Until `last` is flushed, or a flush has failed since there were so many failures.
+  /// Waits until `last` is flushed, or the flush failure count exceeds `failures`.
   rocksdb::Status await(rocksdb::SequenceNumber last, std::uint64_t failures) {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [&] { return flushed_ >= last || failures_ != failures; });
@@ -79,8 +79,8 @@ constexpr double kWriteBufferFilterShare = 0.01;
 constexpr int kWriteBuffersMax = 6;
 /// Shared by all drives of the process: the blocks of some 10^5 records that are read again and again.
 constexpr std::size_t kBlockCacheBytes = 16U << 20;
-/// Removals lie all over the index, so what is merged into the first level rewrites all of it. With 256 MiB, RocksDB's
-/// own choice, that is 50 KB and more for each removal of 500 that are flushed at once; with this, 5 KB.
+/// Removals are scattered, so each compaction into the first level rewrites all of it. With 500 removals per flush,
+/// RocksDB's default of 256 MiB costs over 50 KB per removal, and this size 5 KB.
 constexpr std::uint64_t kFirstLevelBytes = 16U << 20;
 /// In the first level; twice that in each below it. 80 million records are some 60 tables: nearly all stay open.
 constexpr std::uint64_t kTableBytes = 16U << 20;
@@ -147,7 +147,7 @@ class PatientFiles final : public rocksdb::FileSystemWrapper {
     rocksdb::IOStatus status;
     await_descriptor([&] {
       status = open();
-      // It keeps no errno. ENFILE's text begins the same.
+      // RocksDB keeps no errno. ENFILE's text has the same prefix.
       return !status.ok() && status.ToString().find(std::generic_category().message(EMFILE)) != std::string::npos;
     });
     return status;
@@ -155,7 +155,7 @@ class PatientFiles final : public rocksdb::FileSystemWrapper {
 };
 
 rocksdb::Env* patient_environment() {
-  // Never let go: threads of RocksDB may outlast what is static.
+  // Never freed: RocksDB's threads may outlive static objects.
   static rocksdb::Env* const environment =
       rocksdb::NewCompositeEnv(std::make_shared<PatientFiles>(rocksdb::FileSystem::Default())).release();
   return environment;
@@ -179,7 +179,7 @@ rocksdb::Options make_options(const Index::Options& options) {
   // New rows of each kind are mostly next to the last one, so an insert can begin there.
   made.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewCappedPrefixTransform(1));
   made.max_open_files = options.open_files_max;
-  made.table_cache_numshardbits = 0;  // By default 64 parts, of one table each: others would push it out all the time.
+  made.table_cache_numshardbits = 0;  // The default of 64 shards holds one table each, and would thrash.
   made.level_compaction_dynamic_level_bytes = false;  // The default until RocksDB 8.4.
   made.write_dbid_to_manifest = false;                // The default until RocksDB 9.7.
   made.max_bytes_for_level_base = kFirstLevelBytes;
@@ -195,7 +195,7 @@ rocksdb::Options make_options(const Index::Options& options) {
   // After a flush runs out of space, RocksDB rejects writes, checks for space every five seconds, and resumes
   // automatically. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/rocksdb.md.
   if (options.listener) made.listeners.push_back(options.listener);
-  // Nothing of ours runs when nothing is asked.
+  // No periodic background work.
   made.stats_dump_period_sec = 0;
   made.stats_persist_period_sec = 0;
   // A start need not read every table file.
@@ -216,7 +216,7 @@ Error failure(const rocksdb::Status& status, const char* what) {
   Errc code = Errc::io_error;
   if (status.IsCorruption() || status.IsInvalidArgument() || status.IsNotSupported()) code = Errc::corrupt;
   if (status.IsNotFound()) code = Errc::not_found;
-  // After a fatal error RocksDB never goes on.
+  // RocksDB never resumes after a fatal error.
   if (status.IsNoSpace() && status.severity() < rocksdb::Status::kFatalError) code = Errc::drive_full;
   return error(code, std::string("drive index: ") + what + ": " + status.ToString());
 }
@@ -265,8 +265,8 @@ void IndexBatch::remove_recovered() { (void)batch_->Delete(recovered_key()); }
 void IndexBatch::put_rebuilt() { (void)batch_->Put(rebuilt_key(), make_rebuilt_row()); }
 void IndexBatch::remove_rebuilt() { (void)batch_->Delete(rebuilt_key()); }
 
-/// Each index has one flush and one compaction at a time, but RocksDB shares threads among all that the process has
-/// open. With one of either kind for each, and for the metadata, a drive that hangs holds only its own.
+/// Each index runs one flush and one compaction at a time, but RocksDB's threads are process-wide. With one thread of
+/// each kind per index and for the metadata, a hung drive blocks only its own.
 Index::Index(const Options& options) : options_(options) {
   const int threads = ++open_indexes + 1;
   rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(threads, rocksdb::Env::HIGH);
@@ -301,7 +301,8 @@ Result<std::unique_ptr<Index>> Index::open(const Options& options) {
 
 Result<> Index::destroy(const Options& options) {
   const rocksdb::Options made = make_options(options);
-  // It is damaged until it is gone: half of it may be no index to RocksDB, nor none. There may be no directory yet.
+  // Mark the index as damaged until it is gone: RocksDB may treat a half-deleted one as neither valid nor absent. The
+  // directory may not exist yet.
   (void)write_damaged_file(*made.env, options.directory);
   rocksdb::Status status = rocksdb::DestroyDB(options.directory, made);
   if (status.ok()) status = made.env->DeleteFile(options.directory + kDamagedFile);
@@ -309,7 +310,7 @@ Result<> Index::destroy(const Options& options) {
   return {};
 }
 
-/// May block where the answer is Errc::corrupt.
+/// May block if the result is Errc::corrupt.
 template <class T>
 Result<T> Index::noted(Result<T> answer) {
   if (answer.code() != Errc::corrupt || damaged_.exchange(true)) return answer;
@@ -349,7 +350,7 @@ Result<bool> Index::write_at_once(IndexBatch& batch) {
 
 Result<> Index::write_blocking(IndexBatch& batch) {
   const rocksdb::Status status = db_->Write(write_options(false), batch.batch_.get());
-  // Compactions found no space, and writes have to wait for them: RocksDB tells it in words alone.
+  // Writes are stalled by compactions that ran out of space. RocksDB reports that only in the message.
   const bool full = status.IsIncomplete() && status.ToString().find("No space") != std::string::npos;
   if (full) return error(Errc::drive_full, "drive index: write: " + status.ToString());
   if (!status.ok()) return noted<Unit>(failure(status, "write"));

@@ -76,12 +76,12 @@ class Index {
   /// May block: everything written before is durable when it returns.
   Result<> flush();
 
-  /// May block. Rows in key order from `from` on (inclusive), until `visit` answers false.
+  /// May block. Visits rows in key order, starting at `from`, until `visit` returns false.
   struct Row {
     RecordKey key;
     RecordRow row;
   };
-  /// `again`: the same will be asked soon.
+  /// `again`: the same rows will be read again soon.
   Result<> each_record(const RecordKey& from, const std::function<bool(const Row&)>& visit, bool again = false);
   Result<std::vector<Row>> records_of(const ExtentId& extent);
   Result<> each_segment(const std::function<void(SegmentId, const SegmentRow&)>& visit);
@@ -91,7 +91,7 @@ class Index {
   Result<RecoveredRow> recovered();
   /// Whether the index was rebuilt and has not yet been checked for unrecoverable records.
   Result<bool> rebuilt();
-  /// Some answer was Errc::corrupt: to be rebuilt.
+  /// Whether any call returned Errc::corrupt, so that the index must be rebuilt.
   bool damaged() const { return damaged_; }
 
  private:

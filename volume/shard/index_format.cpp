@@ -5,7 +5,7 @@
 namespace firn::volume {
 namespace {
 
-// Before those of records: releases that do not know them pass them over.
+// These sort before the record keys, so older releases skip them.
 constexpr char kRecoveredKind = 'b';
 constexpr char kRebuiltKind = 'c';
 constexpr char kIndexKind = 'm';

@@ -53,8 +53,7 @@ struct IndexRow {
   bool complete = false;
 };
 
-/// Records of this lease and later ones came back by a scan or a rebuild, and nobody has noted yet that they must be
-/// looked through.
+/// A scan or rebuild recovered records of this and later leases, and their orphan sweep is not scheduled yet.
 struct RecoveredRow {
   LeaseId from;
 };

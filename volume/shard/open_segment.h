@@ -24,7 +24,7 @@ inline constexpr std::uint32_t kAppendsMax = 128;
 /// Memory: 48 bytes per record, 16 per append under way.
 class OpenSegment {
  public:
-  /// A place for one record.
+  /// The space reserved for one record.
   struct Place {
     std::uint64_t offset_bytes = 0;
     std::uint64_t ticket = 0;
@@ -33,7 +33,7 @@ class OpenSegment {
   OpenSegment(SegmentIdentity identity, std::shared_ptr<DiskFile> file)
       : identity_(identity), file_(std::move(file)), tail_bytes_(kFirstRecordOffset) {}
 
-  /// Goes on after a restart: records below `tail_bytes` are in the index, `records` of them.
+  /// Resumes after a restart. The index has `records` records below `tail_bytes`.
   void resume(std::uint64_t tail_bytes, std::uint32_t records);
 
   const SegmentIdentity& identity() const { return identity_; }
@@ -45,7 +45,7 @@ class OpenSegment {
   /// Whether the disk blocks for `record_bytes` more are allocated. Appends never go beyond them.
   bool is_allocated(std::uint64_t record_bytes) const { return tail_bytes_ + record_bytes <= allocated_bytes; }
   std::uint64_t unallocated_bytes() const { return identity_.segment_bytes - allocated_bytes; }
-  /// Whether it would not reach further than a scan looks, nor be one too many.
+  /// Whether another append stays within the scan window and the limit on appends in flight.
   bool in_window(std::uint64_t record_bytes) const;
   Place reserve(std::uint64_t record_bytes);
   /// The write ended; `entry` only if it is a record now. From here on a flush must cover it.
@@ -59,7 +59,7 @@ class OpenSegment {
   std::uint64_t mark_bytes() const;
   /// Nothing is under way any more.
   bool quiet() const { return places_.empty(); }
-  /// Records in order of place, if all of them were appended through this object.
+  /// The records in offset order, if all were appended through this object.
   std::optional<std::vector<SummaryEntry>> summary() const;
 
   /// Written since it was last flushed.

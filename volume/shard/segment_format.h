@@ -27,7 +27,7 @@ struct SegmentHeader {
   std::uint8_t reserved0[6];  ///< Zero.
   std::uint64_t segment_bytes;
   std::uint32_t segment;
-  std::uint32_t incarnation;      ///< From 1; rises each time the segment is taken again.
+  std::uint32_t incarnation;      ///< Starts at 1, and increases each time the segment is reused.
   std::uint64_t nonce;            ///< Random; in each record of this incarnation.
   std::uint64_t birth;            ///< Rises with each incarnation begun on the drive: orders duplicates.
   std::uint64_t created_unix_ms;  ///< For diagnostics, and to find segments that were filled concurrently.
@@ -91,9 +91,9 @@ struct SegmentIdentity {
 
 /// Both copies of a header, sealed.
 Buffer make_segment_header(const SegmentIdentity& identity, std::uint64_t created_unix_ms);
-/// From both copies: the sound one with the higher incarnation. Errc::not_found when the file was never taken (all
-/// zeros, or torn before the first record), unsupported_version when any copy says so, corrupt when the sound ones are
-/// of another drive or segment.
+/// Parses both copies, and returns the valid one with the higher incarnation. Errc::not_found if the file was never
+/// used (all zeros, or torn before the first record); unsupported_version if either copy has one; corrupt if the valid
+/// copies belong to another drive or segment.
 Result<SegmentIdentity> parse_segment_header(ByteView both, const SegmentIdentity& expected);
 
 /// Pages that a summary of `records` and the footer take at the segment's end.
@@ -113,7 +113,7 @@ Result<SummaryPlace> parse_footer(ByteView page, const SegmentIdentity& identity
 /// Checks the entries' checksum, order and bounds. Errc::corrupt.
 Result<std::vector<SummaryEntry>> parse_summary(ByteView pages, const SummaryPlace& place);
 
-/// Whether `header` is a record written at this place of this incarnation. `verify_header` must have passed.
+/// Whether `header` was written at this offset in this incarnation. `verify_header` must have passed.
 bool is_record_at(const RecordHeader& header, const SegmentIdentity& identity, std::uint64_t offset_bytes);
 
 }  // namespace firn::volume

@@ -13,8 +13,7 @@ constexpr std::uint64_t kScanReadBytes = 2ULL << 20;
 /// Walking headers alone skips payloads: small pieces, so that large records are not read for nothing.
 constexpr std::uint64_t kHeaderReadBytes = 64ULL << 10;
 static_assert(kScanReadBytes >= kPageBytes + kChunkBytesMax, "a whole record must fit");
-/// A drive may be left with such places where it was writing when the power went. With more of them it is a broken one,
-/// which may take seconds for each.
+/// A power loss may leave a few unreadable sectors. More indicate a broken drive, which may take seconds for each.
 constexpr unsigned kUnreadablePlacesMax = 16;
 
 /// A window over a file that moves forward.
@@ -59,7 +58,7 @@ Result<RecordHeader> parse_record_at(ByteView page, const SegmentIdentity& ident
   if (header.magic != kRecordMagic) return Errc::not_found;
   auto sound = verify_header(header);
   const bool ours = is_record_at(header, identity, offset);
-  // The place fields keep their offsets in every version.
+  // The location fields keep their offsets in every version.
   if (!sound && sound.code() == Errc::unsupported_version && ours) return std::move(sound).error();
   if (!sound || !ours) return Errc::not_found;
   if (header.stored_bytes > identity.segment_bytes - offset - kPageBytes) return Errc::not_found;

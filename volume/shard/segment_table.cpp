@@ -35,7 +35,7 @@ void SegmentTable::add_live(const RecordRow& row) {
 void SegmentTable::remove_live(const RecordRow& row, std::chrono::steady_clock::time_point now) {
   if (!contains(row.segment)) return;
   Segment& segment = at(row.segment);
-  // A row of an earlier life says nothing of this one.
+  // Ignore a row from an earlier incarnation.
   if (segment.row.incarnation != row.incarnation || segment.row.live_records == 0) return;
   --segment.row.live_records;
   segment.row.live_bytes -= std::min(segment.row.live_bytes, row.record_bytes());

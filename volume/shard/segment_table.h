@@ -32,7 +32,7 @@ class SegmentTable {
     /// Rewriting met a damaged record: not tried again before one is repaired or removed.
     bool damaged = false;
     std::shared_ptr<DiskFile> file;
-    std::uint64_t last_used = 0;  ///< Its place among the open files.
+    std::uint64_t last_used = 0;  ///< Its key in the LRU order of open files.
   };
 
   std::uint32_t size() const { return static_cast<std::uint32_t>(segments_.size()); }
@@ -51,13 +51,13 @@ class SegmentTable {
 
   /// The open file of a segment, if it is open; marks it as used.
   std::shared_ptr<DiskFile> file(SegmentId id);
-  /// Beyond `most`, the one that was used the longest ago is let go.
+  /// Beyond `most` files, releases the least recently used.
   void keep_file(SegmentId id, std::shared_ptr<DiskFile> file, std::size_t most);
 
   std::uint64_t live_bytes() const;
   /// Segments that hold records or are about to.
   std::uint32_t occupied_segments() const;
-  /// The sealed idle segment with the fewest live bytes, if it has no more than so many.
+  /// The sealed idle segment with the fewest live bytes, if it has at most `live_bytes_max`.
   std::optional<SegmentId> emptiest(std::uint64_t live_bytes_max);
 
  private:

@@ -36,7 +36,7 @@ class Channel {
   virtual Task<std::size_t> read_some(ReadInto into) = 0;
   /// All of it. The memory is not touched any more once this has returned, however it ended.
   virtual Task<> write(std::span<const boost::asio::const_buffer> buffers) = 0;
-  /// Reads end; writing goes on.
+  /// Ends reading. Writing continues.
   virtual void end_receiving() = 0;
   /// Operations under way fail.
   virtual void cut() = 0;

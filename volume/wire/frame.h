@@ -19,7 +19,7 @@ inline constexpr std::uint32_t kFrameMagic = 0x31505346U;  // "FSP1", little end
 inline constexpr std::uint8_t kFrameVersion = 1;
 inline constexpr std::uint32_t kBodyBytesMax = 64U << 10;
 inline constexpr std::uint32_t kPayloadBytesMax = kPageBytes + kChunkBytesMax;
-/// Before a peer has proven who it is, it is not given more memory than this.
+/// The body size limit for an unauthenticated peer.
 inline constexpr std::uint32_t kHandshakeBodyBytesMax = 256;
 inline constexpr std::size_t kFailureTextBytesMax = 512;
 
@@ -88,7 +88,7 @@ class FrameBytes {
     put_bytes({reinterpret_cast<const std::byte*>(&part), sizeof part});
   }
   void put_bytes(ByteView bytes);
-  /// Goes behind the body, not copied, not summed: up to two runs.
+  /// Sent after the body, without a copy or a checksum.
   void set_payload(ByteView payload) { payload_ = payload; }
   void set_request(std::uint32_t request);
   /// Last: fills in lengths and checksum.

@@ -22,8 +22,8 @@ class FrameReader {
 
   void set_bounds(const FrameBounds& bounds) { bounds_ = bounds; }
 
-  /// The next frame's header and body; they live until the next call of anything. Its payload must be read or skipped
-  /// before the next frame is asked for. Errc::corrupt when the peer breaks the format, io_error when it is gone.
+  /// The next frame's header and body, valid until any further call. Read or skip its payload before the next frame.
+  /// Errc::corrupt for a protocol violation; io_error if the peer is gone.
   Task<Frame> next();
   /// The payload's next bytes.
   Task<> read(MutableBytes into);

@@ -51,7 +51,7 @@ class FrameWriter {
   bool idle() const { return first_ == nullptr && !writing_since_; }
   /// Since when the frames being sent have been.
   std::optional<std::chrono::steady_clock::time_point> writing_since() const { return writing_since_; }
-  /// When a frame was last sent whole.
+  /// When a frame was last sent completely.
   std::chrono::steady_clock::time_point last_sent() const { return last_sent_; }
 
  private:

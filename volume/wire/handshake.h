@@ -49,7 +49,7 @@ Nonce fresh_nonce();
 
 /// The client's first words to `to`.
 HelloBody make_hello(const ClusterIdentity& own, NodeId to, std::uint32_t flags);
-/// The server's answer. Errc::unsupported_version, or invalid_argument for another cluster or node.
+/// The server's response. Errc::unsupported_version, or invalid_argument for another cluster or node.
 Result<ChallengeBody> answer_hello(const ClusterIdentity& own, const HelloBody& hello);
 /// Checks that the client supports the version, and has reached the intended cluster and node.
 Result<> check_challenge(const HelloBody& hello, const ChallengeBody& challenge);
@@ -66,7 +66,7 @@ Result<> check_proof(const Proof& expected, const Proof& found);
 /// io_error for the files.
 Result<std::shared_ptr<TlsFiles>> load_identity(const ClusterIdentity& own);
 
-/// The one structure a handshake frame holds, or the failure it tells. Errc::corrupt when it is something else.
+/// The body of a handshake frame, or the error that it carries. Errc::corrupt for any other frame.
 template <class Body>
 Result<Body> handshake_body(const Frame& frame, FrameKind kind) {
   if (frame.kind() != kind) return error(Errc::corrupt, "unexpected handshake message");

@@ -14,7 +14,7 @@
 // The bodies of docs/formats/shard-protocol.md, packed as they travel.
 namespace firn::volume::wire {
 
-/// Extents one `remove` names, and rows one `list` answers: both fit a body.
+/// The most extents per `remove` and rows per `list` response. Both fit in a frame body.
 inline constexpr std::size_t kExtentsPerRemove = 4000;
 inline constexpr std::uint32_t kRowsPerList = 1024;
 

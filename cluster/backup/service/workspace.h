@@ -10,7 +10,7 @@
 
 namespace firn::backup {
 
-/// Whether `path` is `directory` or lies below it, by their spelling alone.
+/// Whether `path` is `directory` or below it, compared lexically.
 bool lies_within(const std::filesystem::path& path, const std::filesystem::path& directory);
 
 /// The steps that scheduled and requested backups share. Errors have a message for the operator.

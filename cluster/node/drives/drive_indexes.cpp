@@ -13,7 +13,7 @@ constexpr std::chrono::seconds kIndexTick{1};
 /// Between attempts to find the missing records of a rebuilt drive.
 constexpr std::chrono::minutes kIndexPause{1};
 
-/// All that is in the drive's sets can be written without it.
+/// Whether all the drive's sets stay writable without it.
 bool can_be_spared(const volume::ClusterMap& map, DriveIndex drive) {
   volume::ClusterMap without = map;
   without.drives.at(drive).state = volume::DriveState::out;

@@ -24,7 +24,7 @@ Error disagreement(const FoundDirectory& directory, const FoundDirectory& first)
   return refusal(directory.path.string() + " and " + first.path.string() + " have conflicting cluster parameters");
 }
 
-/// The map says otherwise than the drives of a machine that has become a node: it must not start as it began.
+/// Drives that were converted to a cluster node must not start as standalone, although their identities are unchanged.
 Result<> refuse_cluster(const std::vector<FoundDirectory>& found) {
   for (const auto& directory : found) {
     if (directory.metadata != MetadataKind::cluster) continue;
@@ -58,7 +58,7 @@ Result<DrivePlan> plan_first_start(const std::vector<FoundDirectory>& found, std
   return plan;
 }
 
-/// All drives say the same of their cluster.
+/// Checks that all drives agree about their cluster.
 Result<> check_identities(const std::vector<FoundDirectory>& found, const FoundDirectory& first) {
   const auto& expected = *first.inspection.identity;
   std::map<DriveIndex, const FoundDirectory*> by_index;

@@ -29,8 +29,8 @@ MetadataKind metadata_kind(const std::filesystem::path& drive) {
   return std::filesystem::exists(drive / kSingleLog, ignored) ? MetadataKind::single : MetadataKind::unknown;
 }
 
-/// An empty directory that takes no writes: operators leave mount points so (`chattr +i` stops root, too). Known even
-/// where no drive is there to compare with, as when a machine comes up without any of its disks.
+/// Detects empty, unwritable directories: operators protect mount points that way (`chattr +i` also stops root). This
+/// works without a drive to compare with, as when a machine boots with none of its disks.
 void mark_unwritable(std::vector<FoundDirectory>& found) {
   for (auto& directory : found) {
     if (!is_empty(directory) || access(directory.path.c_str(), W_OK) == 0) continue;
@@ -48,7 +48,7 @@ Task<DriveIndex> format_one(volume::Disk& disk, DrivePlan::Place& place, volume:
   co_return place.index;
 }
 
-/// Whether the start must end, and not go on without the drive: somebody else's claim, or a format from the future.
+/// Whether the error aborts startup instead of skipping the drive: another process has it, or its format is too new.
 bool ends_the_start(Errc code) { return code == Errc::already_exists || code == Errc::unsupported_version; }
 
 std::string explain(const DrivePlan::Place& place, const Error& failure) {

@@ -36,7 +36,7 @@ Task<> LocalDrives::prepare_machine() {
 Task<> LocalDrives::prepare_node(Cluster& cluster, Changeover& changeover) {
   const auto found = co_await inspect(parts_.options.drives);
   CO_TRY_LET(plan_, co_await cluster.form(found, [this] { return parts_.state.closing(); }));
-  // The single machine's metadata would not know what this node writes from now on.
+  // The standalone metadata would not include this node's future writes.
   CO_TRY(changeover.end());
   co_return co_await format_planned();
 }

@@ -35,7 +35,7 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
   }
   const auto failed = [](const FoundDirectory& directory) { return directory.failure.has_value(); };
   if (!found.empty() && std::ranges::all_of(found, failed)) {
-    return refusal(found.front().path.string() + ": " + found.front().failure->detail);  // And so with the others.
+    return refusal(found.front().path.string() + ": " + found.front().failure->detail);  // The others failed too.
   }
   if (first == nullptr) return survey;
   const auto& identity = *first->inspection.identity;

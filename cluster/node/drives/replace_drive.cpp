@@ -24,7 +24,7 @@ bool is_readable(const volume::StripeSet& set, erasure::ShardMask missing, const
 
 using Extents = std::vector<metadata::DegradedExtent>;
 
-/// Whether the list has such an extent. `page` gives those after an extent.
+/// Whether any listed extent matches. `page` returns the extents after a given one.
 Task<bool> has_extent(std::function<Task<Extents>(ExtentId, std::size_t)> page,
                       std::function<bool(const metadata::DegradedExtent&)> is_such) {
   constexpr std::size_t kPage = 1'000;
@@ -58,7 +58,7 @@ Task<bool> is_needed(metadata::Client& metadata, std::shared_ptr<const volume::C
     return set != nullptr && is_readable(*set, missing, lost) && !is_readable(*set, missing, lost_then);
   };
   for (const auto& [id, set] : map->sets) {
-    if (!needs_it(id, 0)) continue;  // Then only extents that lack shards already do: below.
+    if (!needs_it(id, 0)) continue;  // Only degraded extents can then need it. They are checked below.
     const auto page = [&, id = id](ExtentId after, std::size_t limit) {
       return metadata.list_extents(id, after, limit);
     };

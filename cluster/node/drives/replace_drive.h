@@ -12,8 +12,8 @@ namespace firn::server {
 
 class DriveTable;
 
-/// Whether there is an extent that can be read now, and could not be without `drive`. `lost` are other drives that give
-/// nothing back. Metadata is asked, and no drive.
+/// Whether some extent is readable now, but not without `drive`. `lost` are other unreadable drives. Queries only the
+/// metadata.
 Task<bool> is_needed(metadata::Client& metadata, std::shared_ptr<const volume::ClusterMap> map, DriveIndex drive,
                      std::set<DriveIndex> lost);
 

@@ -82,7 +82,7 @@ Result<> prepare_conversion(Runtime& runtime, const DrivePlan& plan, metadata::N
   auto restored = metadata::Node::restore_cluster(runtime, std::move(options), backup, [own](MapRecord& map) {
     for (auto& drive : map.drives) drive.domain = domain_of(own);
   });
-  std::filesystem::remove(backup, code);  // Whatever is left of it goes with the folder.
+  std::filesystem::remove(backup, code);  // Any remainder is removed with the folder.
   return restored;
 }
 

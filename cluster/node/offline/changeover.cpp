@@ -32,7 +32,7 @@ fs::path ended_of(const fs::path& drive) { return Changeover::folder(drive) / "e
 Result<> Changeover::lock() {
   for (const auto& drive : drives_) {
     const int directory = open(drive.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) continue;  // Not there: there is nothing to change.
+    if (directory < 0) continue;  // A missing drive needs no lock.
     locks_.push_back(directory);
     if (flock(directory, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) continue;
     unlock();

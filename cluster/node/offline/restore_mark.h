@@ -14,7 +14,7 @@ namespace firn::server {
 /// Threads: one at a time; blocks. Durability: synced on return. The caller holds the drives' lock (changeover.h).
 class RestoreMark {
  public:
-  /// `drives`: of the machine, all that are named.
+  /// `drives`: all configured drives.
   explicit RestoreMark(std::vector<std::filesystem::path> drives) : drives_(std::move(drives)) {}
 
   /// Whether the metadata is only partly restored.

@@ -5,9 +5,9 @@
 namespace firn::server {
 namespace {
 
-/// A bucket rests for one packing age for each so many versions.
+/// A bucket rests for one packing age per this many versions.
 constexpr std::uint64_t kVersionsPerAge = 100'000;
-/// A scan that packs one of so many versions was worth its cost.
+/// A scan is worth its cost if it packs one in this many versions.
 constexpr std::uint64_t kVersionsPerPackedMax = 100;
 /// A page of 1,000 says only whether it has versions that are too young to pack. With this guess, a bucket does not
 /// rest if a tenth of its pages have some.

@@ -30,7 +30,7 @@ struct FirnRaftCallbacks {
   void* context;
   // Committed entries in order, each once. On a thread of its own; may wait.
   void (*committed)(void*, const FirnRaftEntry*, std::size_t count);
-  // Put the snapshot that was fetched last in place of the state; as `committed`. Whether that was done.
+  // Replaces the state with the last fetched snapshot, and returns whether that succeeded. Called like `committed`.
   bool (*install)(void*, std::uint64_t index);
   // All writes acknowledged on any node before the request are at or below `index`.
   void (*read_ready)(void*, std::uint64_t request, std::uint64_t index);
@@ -40,10 +40,10 @@ struct FirnRaftCallbacks {
   void (*dropped)(void*);
   // A member needs a snapshot. Respond with `firn_raft_offer_snapshot` or `firn_raft_withdraw_snapshot`.
   void (*snapshot_wanted)(void*);
-  // The leader has one for us: fetch it, and say so by `firn_raft_snapshot_fetched`.
+  // The leader offers a snapshot. Fetch it, then call `firn_raft_snapshot_fetched`.
   void (*snapshot_offered)(void*, std::uint64_t from, std::uint64_t index, FirnRaftBytes name);
   void (*tick)(void*);
-  // Nothing goes on any more.
+  // The log has failed permanently.
   void (*failed)(void*, FirnRaftBytes why);
   // The drive's copy of the log can't be relied on. Returns when that is recorded; false when it can't be.
   bool (*drive_lost)(void*, std::uint16_t drive, FirnRaftBytes why);
@@ -61,8 +61,8 @@ struct FirnRaftDrive {
 struct FirnRaftRecovered {
   std::uint64_t member;   // 0: there is no log.
   std::uint64_t first;    // Entries from here
-  std::uint64_t last;     // to here are in the log.
-  std::uint64_t pending;  // A snapshot was being put in place when the process ended: end that before the start.
+  std::uint64_t last;     // The last entry in the log.
+  std::uint64_t pending;  // An interrupted snapshot installation, which must be finished before the start.
 };
 
 // The Raft state recorded in the log.
@@ -90,7 +90,7 @@ struct FirnRaftMember {
 
 struct FirnRaftStatus {
   std::uint64_t leader;
-  std::uint64_t term;  // Its upper half is the same in all terms of a history.
+  std::uint64_t term;  // Its upper half is the recovery generation.
   std::uint64_t committed;
   std::uint64_t first;
   std::uint64_t last;
@@ -107,8 +107,8 @@ void firn_raft_free_text(char* text);
 char* firn_raft_open(const FirnRaftDrive* drives, std::size_t count, std::uint64_t file_bytes,
                      const FirnRaftCallbacks* callbacks, FirnRaft** out);
 char* firn_raft_recovered(const FirnRaft* raft, FirnRaftRecovered* out);
-// Begins the log of a member that has none: with all voters after entry `index`, or with none, to be sent everything.
-// With voters it is a history of its own where the upper half of `member` is not 0.
+// Creates a member's log: with all voters, after entry `index`; or with none, to receive everything from the leader.
+// With voters, a non-zero upper half of `member` starts a new recovery generation.
 char* firn_raft_begin(const FirnRaft* raft, std::uint64_t member, const std::uint64_t* voters, std::size_t count,
                       std::uint64_t index);
 // Before the start: gives the log a new member id, which the cluster must admit. The entries are kept. The id is
@@ -116,22 +116,22 @@ char* firn_raft_begin(const FirnRaft* raft, std::uint64_t member, const std::uin
 void firn_raft_renumber(const FirnRaft* raft, std::uint64_t member);
 // Before the start, or instead of one. The first `room` voters are written to `voters`.
 char* firn_raft_standpoint(const FirnRaft* raft, FirnRaftStandpoint* out, std::uint64_t* voters, std::size_t room);
-// Instead of a start, after most voters were lost for ever: this member is the only one from here on, and all its
-// entries stand, and after them `entry`, in the same write. Members that are still there must come again as new ones:
-// a history begins, whose members take no messages of the one before. `seconds`: since 1970.
+// Replaces the start after the permanent loss of a majority. Makes this member the only one, commits all its entries,
+// and appends `entry` in the same write. This begins a recovery generation that ignores messages of the previous one,
+// so surviving members must rejoin as new. `seconds`: Unix time.
 char* firn_raft_stand_alone(const FirnRaft* raft, std::uint64_t seconds, FirnRaftBytes entry);
 // `applied`: the state has all entries up to it. `start` differs from that of all earlier starts of the member.
 char* firn_raft_start(const FirnRaft* raft, const FirnRaftTimes* times, std::uint64_t applied, std::uint64_t start);
 
 // Each entry gets its own index. Only `committed` reports the outcome.
 void firn_raft_propose(const FirnRaft* raft, const FirnRaftBytes* entries, std::size_t count);
-// May be forgotten: ask again.
+// The request may be dropped, so the caller must retry.
 void firn_raft_read(const FirnRaft* raft, std::uint64_t request);
 void firn_raft_receive(const FirnRaft* raft, FirnRaftBytes message);
 // Stops the member from voting and leading, as after a log failure. Calls `failed` with `why`.
 void firn_raft_give_up(const FirnRaft* raft, FirnRaftBytes why);
 void firn_raft_unreachable(const FirnRaft* raft, std::uint32_t node);
-// By the leader, and one at a time: others are forgotten.
+// Leader only, and one at a time. Other requests are dropped.
 void firn_raft_change(const FirnRaft* raft, std::uint8_t kind, std::uint64_t member);
 void firn_raft_transfer(const FirnRaft* raft, std::uint64_t to);
 // Entries up to `index` are not needed any more.
@@ -140,7 +140,7 @@ void firn_raft_compact(const FirnRaft* raft, std::uint64_t index);
 void firn_raft_offer_snapshot(const FirnRaft* raft, std::uint64_t index, FirnRaftBytes name);
 void firn_raft_withdraw_snapshot(const FirnRaft* raft);
 void firn_raft_snapshot_fetched(const FirnRaft* raft, bool fetched);
-// The member could not fetch what it was offered.
+// The member could not fetch the offered snapshot.
 void firn_raft_snapshot_refused(const FirnRaft* raft, std::uint64_t member);
 
 char* firn_raft_add_drive(const FirnRaft* raft, std::uint16_t drive, const char* directory);

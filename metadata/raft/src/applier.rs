@@ -18,7 +18,7 @@ const JOBS_AHEAD_MAX: usize = 16;
 
 pub enum Job {
     Entries(Vec<Entry>),
-    /// After all before it: the state is replaced by a snapshot. Answered when that is done.
+    /// Replaces the state with a snapshot after all earlier jobs, then responds.
     Install(u64, SyncSender<bool>),
 }
 
@@ -62,7 +62,7 @@ impl Feeder {
         }
     }
 
-    /// One job is done: what was left out follows.
+    /// Called when a job is done. Queues the entries that were held back.
     pub fn done(&mut self, log: &Store) -> Result<(), String> {
         self.ahead -= 1;
         while self.given < self.committed && self.ahead < JOBS_AHEAD_MAX {

@@ -7,7 +7,7 @@ use raft_engine::{Command, LogBatch, MessageExt};
 /// raft-engine keeps many logs apart by number; this one is alone.
 pub const LOG: u64 = 1;
 
-/// Names of what is kept beside the entries. They are on drives: docs/formats/raft-log.md.
+/// The keys stored beside the entries. They are on disk: docs/formats/raft-log.md.
 pub mod key {
     /// HardState: term, vote and commit index.
     pub const HARD: &[u8] = b"hard";
@@ -56,7 +56,8 @@ impl Change {
         Ok(())
     }
 
-    /// Takes what follows into the same write. Not where it replaces entries of this one.
+    /// Whether `next` can be merged into this write. It cannot if it overwrites this change's
+    /// entries.
     pub fn can_take(&self, next: &Change) -> bool {
         if self.first_index.is_some() || next.first_index.is_some() {
             return false;

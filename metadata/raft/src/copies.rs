@@ -14,7 +14,8 @@ use crate::copy::{Copy, Failure, Write, LOOKS_MAX, LOOK_PERIOD};
 
 /// Drive events of the log. Called on the writing thread, before the write returns.
 pub trait DriveEvents: Send + Sync {
-    /// The drive's copy can't be relied on. False when it can't be recorded that it left: then nothing may be answered.
+    /// The drive's copy has failed. Returns false if its removal cannot be recorded, so that
+    /// nothing may be acknowledged.
     fn lost(&self, drive: u16, why: &str) -> bool;
     /// The drive has no space. Whether some was made.
     fn full(&self, drive: u16) -> bool;
@@ -41,7 +42,7 @@ fn empty(directory: &Path) -> Result<(), String> {
 struct Writing {
     copy: Arc<Copy>,
     answer: Receiver<Result<(), Failure>>,
-    /// How often it had no answer though another copy had the write by then.
+    /// Polls without a response since another copy completed the write.
     looks: u32,
 }
 
@@ -135,7 +136,7 @@ impl Copies {
         let first = || self.list().first().cloned().ok_or("no drive has the log any more");
         empty(directory)?;
         let copy = Copy::open(drive, directory, self.file_bytes)?;
-        // Most of it while the log goes on.
+        // Copy most of the log while writes continue.
         copy.take_committed(&*first()?)?;
         let _writes = self.writes.lock().unwrap_or_else(|e| e.into_inner());
         let found = Found {
@@ -150,7 +151,7 @@ impl Copies {
         Ok(())
     }
 
-    /// On every drive, synced where asked for, when it returns. Drives that failed have left by then.
+    /// Writes to every drive, and syncs if requested. Failed drives are removed before it returns.
     pub fn write(&self, change: Change, sync: bool) -> Result<(), String> {
         let mut writes = self.writes.lock().unwrap_or_else(|e| e.into_inner());
         *writes += 1;
@@ -168,7 +169,7 @@ impl Copies {
             match self.look(&write, &mut writing) {
                 None => under_way.push_back(writing),
                 Some(Ok(())) => {}
-                // At a stop. The next start brings this copy to what the others have.
+                // Only during a stop. The next start catches this copy up.
                 Some(Err(Failure::Full(why))) => full = Err(format!("drive {}: {why}", drive + 1)),
                 Some(Err(Failure::Broken(why))) => {
                     self.drop_drive(drive);

@@ -18,14 +18,14 @@ use crate::worker::Worker;
 
 /// How much is read at once where a copy is filled from another.
 const FILL_BYTES: usize = 4 << 20;
-/// How often a drive that does not answer, or is full, is looked at again.
+/// The polling interval for a hung or full drive.
 pub const LOOK_PERIOD: Duration = Duration::from_millis(200);
 /// A copy fails if its drive does not respond within this many polls (20 s). That is longer than
 /// any call on a healthy drive, and no longer than the node can stall. Polls are counted instead of
 /// time, so that a suspended process does not blame its drives.
 pub const LOOKS_MAX: u32 = 100;
 
-/// Nothing where the drive does not answer.
+/// None if the drive times out.
 fn answer_of<T>(answer: Receiver<T>) -> Option<T> {
     (0..LOOKS_MAX).find_map(|_| answer.recv_timeout(LOOK_PERIOD).ok())
 }
@@ -92,7 +92,7 @@ pub struct Write {
 
 /// A copy dropped without `close` counts as abandoned: its files are closed unchanged.
 ///
-/// Threads: any. It has two of its own, which are left behind where the drive never answers.
+/// Threads: any. It owns two threads, which are leaked if the drive never responds.
 pub struct Copy {
     pub drive: u16,
     directory: PathBuf,
@@ -216,7 +216,8 @@ impl Copy {
         true
     }
 
-    /// The number of changes alone does not tell: starts on one drive each count on from the same one.
+    /// The write count is not enough: starts on different single drives continue from the same
+    /// count.
     pub fn is_same(&self, other: &Copy) -> bool {
         self.writes() == other.writes()
             && self.last_index() == other.last_index()

@@ -21,7 +21,7 @@ use crate::status::Status;
 use crate::store::{first_term, history_of, load, Store, UNWRITTEN_BYTES_MAX};
 use crate::writer::Writer;
 
-/// Appends under way to one follower: with `MESSAGE_BYTES_MAX` this bounds what waits for it.
+/// Appends in flight per follower. With `MESSAGE_BYTES_MAX`, this bounds its queue.
 const APPENDS_UNDER_WAY: usize = 32;
 
 pub struct Times {
@@ -92,8 +92,9 @@ impl Engine {
         })
     }
 
-    /// The log of a member that has none. Without voters it waits to be sent everything; with them it is one of those
-    /// that begin, after entry `index`, which all of them agree on. The upper half of its number is the history that begins.
+    /// Creates a member's log. Without voters, it waits to receive everything. With voters, it is a
+    /// founding member whose log starts after the agreed entry `index`. The upper half of `member`
+    /// is the new recovery generation.
     pub fn begin(&self, member: u64, voters: Vec<u64>, index: u64) -> Result<(), String> {
         let mut change = Change::default();
         change.puts.push((key::MEMBER, member.to_le_bytes().to_vec()));
@@ -180,7 +181,7 @@ impl Engine {
         self.copies.write(change, true)
     }
 
-    /// `applied`: the state has all entries up to it. `start` tells this start from all earlier ones.
+    /// `applied`: the state's last entry. `start` distinguishes this start from all earlier ones.
     pub fn start(&self, times: &Times, applied: u64, start: u64) -> Result<(), String> {
         let mut store = Store::open(self.copies.clone())?;
         self.end_pending(&mut store, applied)?;
@@ -269,7 +270,7 @@ impl Engine {
         }
     }
 
-    /// Ends the threads: the writer's with what was given to it.
+    /// Stops the threads. The writer first finishes its queued jobs.
     pub fn stop(&self) {
         self.send(Input::Stop);
         let threads = std::mem::take(&mut *self.threads.lock().unwrap_or_else(|e| e.into_inner()));

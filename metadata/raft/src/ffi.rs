@@ -121,7 +121,7 @@ unsafe fn path(text: *const c_char) -> PathBuf {
     PathBuf::from(CStr::from_ptr(text).to_string_lossy().into_owned())
 }
 
-/// The caller frees it by `firn_raft_free_text`. Null where there is nothing to say.
+/// Null on success. The caller frees an error text with `firn_raft_free_text`.
 fn answer(result: Result<(), String>) -> *mut c_char {
     match result {
         Ok(()) => ptr::null_mut(),

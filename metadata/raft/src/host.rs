@@ -29,11 +29,11 @@ pub trait Host: DriveEvents {
     fn standing_changed(&self, standing: Standing);
     /// Proposals were dropped: there is no leader to give them to, or its drives are too far behind.
     fn dropped(&self);
-    /// A follower needs a snapshot: `offer_snapshot` or `withdraw_snapshot` are to be called.
+    /// A follower needs a snapshot. Respond with `offer_snapshot` or `withdraw_snapshot`.
     fn snapshot_wanted(&self);
-    /// The leader has a snapshot for us: `snapshot_fetched` is to be called.
+    /// The leader offers a snapshot. Respond with `snapshot_fetched`.
     fn snapshot_offered(&self, from: u64, index: u64, name: &[u8]);
     fn tick(&self);
-    /// Nothing goes on any more.
+    /// The log has failed permanently.
     fn failed(&self, why: &str);
 }

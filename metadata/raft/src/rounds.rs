@@ -25,7 +25,7 @@ pub struct Rounds {
     pub replacing: u64,
     /// The last that began a term.
     pub new_term: u64,
-    /// When each of those was given that are not written.
+    /// The submission time of each unwritten round.
     under_way: VecDeque<(u64, Instant)>,
 }
 
@@ -42,7 +42,7 @@ impl Rounds {
         }
     }
 
-    /// For how long the oldest that is not written has been.
+    /// The age of the oldest unwritten round.
     pub fn waiting(&self) -> Duration {
         self.under_way
             .front()
@@ -76,7 +76,7 @@ impl Driver {
         let others = voters.iter().filter(|id| **id != raft.id);
         let there = others.filter_map(|id| Some((raft.prs().get(*id).filter(|it| it.recent_active)?.matched, *id)));
         let there: Vec<_> = there.collect();
-        // They have to elect it by themselves: this member's vote would wait for its drives.
+        // The others need a majority without this member, whose vote would wait for its drives.
         if 2 * there.len() <= voters.len() {
             return;
         }

@@ -14,7 +14,7 @@ pub struct Member {
     pub matched: u64,
     pub active: bool,
     pub needs_snapshot: bool,
-    /// The last entry of the snapshot that it is to take; 0: none.
+    /// The last entry of its pending snapshot. 0: none.
     pub snapshot: u64,
 }
 

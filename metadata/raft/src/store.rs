@@ -1,4 +1,4 @@
-//! The log as Raft reads it: what it has, recent entries in memory, and a snapshot when there is one.
+//! Raft's view of the log: the stored entries, a cache of recent ones, and an optional snapshot.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -46,8 +46,8 @@ pub fn load<M: Message>(copies: &Copies, key: &[u8]) -> Result<Option<M>, String
     }
 }
 
-/// Terms of one history of the cluster have their upper half in common: the time, in seconds, at which a member was made
-/// to stand alone or a backup was restored; 0 since the cluster began.
+/// A term's upper half is its recovery generation: the time in seconds of the last forced
+/// membership change or restore, or 0 if there was none.
 pub fn history_of(term: u64) -> u64 {
     term >> 32
 }

@@ -63,7 +63,7 @@ impl Driver {
         }
         let committed = raft.raft_log.committed;
         for member in self.waiting.take_due(committed) {
-            // An append that is on its way says it, too.
+            // A queued append carries the commit index too.
             let says = |message: &Message| {
                 message.to == member && message.get_msg_type() == MessageType::MsgAppend && message.commit == committed
             };

@@ -1,4 +1,4 @@
-//! A thread that does what it is given, for work that has to go on beside the caller's again and again.
+//! A worker thread for recurring background jobs.
 
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::mpsc::{channel, sync_channel, Receiver, Sender};

@@ -1,4 +1,4 @@
-//! The thread that brings the log to drives, so that Raft goes on while they sync.
+//! The log writer thread, which lets Raft continue while the drives sync.
 
 use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::sync::Arc;
@@ -23,17 +23,17 @@ pub struct Round {
 
 pub enum Job {
     Round(Round),
-    /// Beside the rounds, answered when it is synced.
+    /// A write outside the rounds, acknowledged once it is synced.
     Now(Change, SyncSender<Result<(), String>>),
     Purge,
 }
 
-/// Small enough that the answers behind a write do not wait long for it.
+/// Small enough not to delay the responses that wait for the write.
 const BYTES_AT_ONCE: usize = 4 << 20;
 
 pub fn send_all(host: &dyn Host, messages: Vec<Message>) {
     for message in messages {
-        // A message that can't be encoded is one that is lost: Raft sends another.
+        // A message that cannot be encoded counts as lost. Raft sends another.
         if let Ok(bytes) = message.write_to_bytes() {
             host.send(message.to, bytes);
         }

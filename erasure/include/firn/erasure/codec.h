@@ -41,7 +41,7 @@ class Codec {
   /// Adds data shard `index` to the parity, all of one length; a shard of zeros need not be fed.
   void accumulate(std::uint8_t index, ByteView data, std::span<const MutableBytes> parity) const;
 
-  /// Up to so many neighbours go to the parity in one pass over it, which costs more to read and write than the data.
+  /// Up to this many adjacent shards share one pass over the parity, which costs more to read and write than the data.
   static constexpr std::size_t kGroupMax = 4;
   /// Sets the parity from data shards 0, 1, ..., which all have the same length.
   void begin_group(std::span<const ByteView> data, std::span<const MutableBytes> parity) const;

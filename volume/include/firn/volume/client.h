@@ -39,7 +39,7 @@ using ExtentsBySet = std::map<SetId, std::vector<ExtentId>>;
 
 /// The sets for which `Client::remove` failed.
 struct Untold {
-  std::set<SetId> sets;  ///< With a drive that is in and may still hold their extents.
+  std::set<SetId> sets;  ///< Sets with a drive that is in and may still hold their extents.
   std::string why;       ///< For the log.
 };
 
@@ -62,9 +62,9 @@ class ExtentWriter {
   /// The memory that `advance` will use for the rest of the window, which the caller may prefetch. The list is valid
   /// until the next call.
   virtual std::span<const std::byte* const> alongside() = 0;
-  /// After exactly the promised length. Errc::durability_unavailable when too few drives are in, insufficient_storage
-  /// when one has no room. `window` answers the same as soon as that is certain. Where drives have failed, both wait
-  /// for the map that has them out, up to `fence_wait`: who tries again then gets other drives.
+  /// Call after exactly the stated length. Errc::durability_unavailable if too few drives are in; insufficient_storage
+  /// if one is full. `window` returns these errors as soon as they are certain. After a drive failure, both wait up to
+  /// `fence_wait` for a map that marks it out, so that a retry gets other drives.
   virtual Task<WrittenExtent> finish() = 0;
   /// After `finish` has failed: the extent's bytes, if they were still in memory and a set without the failed drives
   /// exists. Otherwise empty. Write them under a new id: records of this one may still arrive on the drives.
@@ -80,10 +80,10 @@ class ExtentWriter {
 class ExtentReader {
  public:
   virtual ~ExtentReader() = default;
-  /// The next run of bytes, empty at the end. The view lives until the next call. Errc::not_found when an extent is
-  /// gone (read the object's record again), corrupt when fewer than k good shards are left, durability_unavailable when
-  /// more may be on drives that can't be reached. The first run comes when the whole of the first 1 MiB is there, as
-  /// far as there is memory for it: until then nothing has been promised.
+  /// The next run of bytes, empty at the end. The view is valid until the next call. Errc::not_found if an extent is
+  /// gone (reread the object's record); corrupt if fewer than k good shards remain; durability_unavailable if more may
+  /// be on unreachable drives. The first call waits for the first 1 MiB, memory permitting, so that errors in it
+  /// precede any data.
   virtual Task<ByteView> next() = 0;
 };
 
@@ -104,13 +104,14 @@ struct DamagedRecord {
 class Client {
  public:
   struct Options {
-    /// Half of what 256 large uploads at once would like: they then share it instead of failing.
+    /// Half the demand of 256 concurrent large uploads, which then share it instead of failing.
     std::uint64_t admission_bytes_max = 512ULL << 20;
     std::chrono::milliseconds admission_wait{10'000};
-    /// Sixty-four readers at full speed. It counts what clients have not taken yet: slow ones must not hold more.
+    /// Sixty-four readers at full speed. Includes bytes that clients have not consumed, so slow clients cannot exceed
+    /// it.
     std::uint64_t read_bytes_max = 256ULL << 20;
-    /// How long a write waits for the map that has its failed drive out. Fencing is one metadata commit; beyond a few
-    /// seconds the metadata tier is in trouble too, and the S3 client had better hear 503.
+    /// How long a write waits for a map that marks its failed drive out. That takes one metadata commit. After a few
+    /// seconds the metadata tier is failing too, and the client should get 503.
     std::chrono::milliseconds fence_wait{5'000};
     /// How long a cluster's leader may need to close a full drive and to form sets without it. Until then a write that
     /// finds no room receives slow_down, which clients retry, instead of insufficient_storage.
@@ -126,7 +127,7 @@ class Client {
   static std::unique_ptr<Client> make(Runtime& runtime, Options options, Events events);
   virtual ~Client() = default;
 
-  /// Which service answers for a drive; null when it is absent.
+  /// Sets the service of a drive. Null if the drive is absent.
   virtual void connect(DriveIndex drive, std::shared_ptr<DriveService> service) = 0;
   /// Later maps replace earlier ones; an older one is ignored. Writers that fail on a fenced drive wait for the next.
   virtual void install_map(std::shared_ptr<const ClusterMap> map) = 0;

@@ -15,7 +15,7 @@ namespace firn::volume {
 /// Whether a drive may be written to, as the metadata tier has recorded it.
 enum class DriveState : std::uint8_t {
   in = 0,   ///< Serves reads and takes appends.
-  out = 1,  ///< Fenced: writes go without it. Verified reads are still welcome when it answers.
+  out = 1,  ///< Fenced: writes skip it. It may still serve reads, which are verified.
 };
 
 struct DriveEntry {
@@ -23,7 +23,7 @@ struct DriveEntry {
   Uuid uuid;           ///< The physical drive now at this index. A replacement has a new UUID.
   std::string domain;  ///< Failure domain: the node; in the embedded default each drive is its own.
   DriveState state = DriveState::in;
-  std::string zone = {};  ///< Where the node stands, if all have told.
+  std::string zone = {};  ///< Its node's zone, once all nodes have reported one.
   bool closing = false;   ///< Its node is about to stop.
 };
 
@@ -65,7 +65,8 @@ struct ClusterMap {
   erasure::ShardMask shards_out(const StripeSet& set) const;
 };
 
-/// No zone has more than m of all the set's shards, those that are out included: else it could not be written at all.
+/// Whether no zone has more than m of the set's shards, including those that are out. Otherwise a zone quorum could
+/// never be met.
 bool bears_the_loss_of_a_zone(const ClusterMap& map, const StripeSet& set);
 
 /// The fewest shards that a write to `set` must sync: all whose drive is in, and at least k + f. f is the largest

@@ -18,7 +18,7 @@ namespace firn::volume {
 
 class DriveCalls;
 
-/// One piece of a read or write: both the offset and the memory in whole pages.
+/// One part of a read or write. Offset and memory are page-aligned.
 struct ReadPart {
   std::uint64_t offset_bytes = 0;
   MutableBytes into;
@@ -76,15 +76,15 @@ class Disk {
   /// Names in a directory, in no order, without "." and "..". Errc::not_found.
   virtual Task<std::vector<std::string>> list(std::string directory) = 0;
   virtual Task<> make_directories(std::string directory) = 0;  ///< With its parents; each new name is synced.
-  /// The whole of a small file. Errc::not_found.
+  /// Reads an entire small file. Errc::not_found.
   virtual Task<std::string> read_small(std::string path) = 0;
   /// Replaces a small file atomically, even across power loss: writes a temporary file, fsyncs it, renames it, and
   /// fsyncs the directory.
   virtual Task<> replace_small(std::string path, std::string content) = 0;
-  virtual Task<> remove(std::string path) = 0;  ///< Removing what is not there succeeds.
+  virtual Task<> remove(std::string path) = 0;  ///< Succeeds if the path does not exist.
   virtual Task<> sync_directory(std::string directory) = 0;
   virtual Task<DiskSpace> space(std::string directory) = 0;
-  /// Errc::already_exists when somebody else holds it.
+  /// Errc::already_exists if the lock is held.
   virtual Task<std::unique_ptr<DiskLock>> lock(std::string path) = 0;
   /// A view of the same file systems for one drive, so that a hung operation blocks only `calls`.
   virtual std::shared_ptr<Disk> for_drive(std::shared_ptr<DriveCalls> /*calls*/) {

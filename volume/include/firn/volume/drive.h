@@ -76,13 +76,13 @@ struct DriveStats {
   std::uint64_t read_bytes = 0;
   std::uint64_t flushes = 0;            ///< Group fdatasyncs; appends / flushes is the size of a group.
   std::uint64_t records_recovered = 0;  ///< Found by the scan at start.
-  /// The lowest lease of records that a scan, or the rebuild of a lost index, brought back: among them may be some that
-  /// had been removed. Told at every start until `recovery_noted`.
+  /// The lowest lease among records recovered by a scan or an index rebuild, which may include removed records. Set at
+  /// every start until `recovery_noted`.
   std::optional<LeaseId> recovered_from;
   /// The index was rebuilt, so records in unreadable sectors may be missing unnoticed. Set at every start until
   /// `rebuild_noted`.
   bool rebuilt = false;
-  std::uint64_t records_torn = 0;  ///< Seen by the scan, but not whole: never acknowledged.
+  std::uint64_t records_torn = 0;  ///< Incomplete records found by the scan. They were never acknowledged.
   std::uint64_t segments_recycled = 0;
   std::uint64_t rewritten_bytes = 0;
   std::uint64_t scrubbed_bytes = 0;
@@ -134,7 +134,7 @@ class Drive : public DriveService {
 
   /// Makes `directory` (absent or empty) a drive. Errc::already_exists when it is one, invalid_argument when foreign.
   static Task<> format(Disk& disk, std::string directory, DriveIdentity identity);
-  /// Looks without changing anything. Errc::corrupt when there is an identity, but no sound copy of it.
+  /// Changes nothing. Errc::corrupt if the identity file has no valid copy.
   static Task<DriveInspection> inspect(Disk& disk, std::string directory);
   /// Opens a formatted drive: see "What start-up does" in docs/formats/drive.md. Errc::already_exists when another
   /// process has it. `runtime` and `disk` must outlive the drive, and `stop` must be awaited before the runtime stops.
@@ -152,9 +152,9 @@ class Drive : public DriveService {
   /// Records in a damaged part of the index cannot be found or removed until the drive is reopened. Call on the thread
   /// that stops the drive.
   virtual bool index_damaged() const = 0;
-  /// Refuses appends, syncs and removals from now on with Errc::drive_out. Reads go on.
+  /// Rejects further appends, syncs and removals with Errc::drive_out. Reads continue.
   virtual void fence(Error reason) = 0;
-  /// Waits for what is under way, flushes segments and index, and marks the drive clean. The last call.
+  /// Waits for work in flight, flushes segments and index, and marks the drive clean. Must be the last call.
   virtual Task<> stop() = 0;
   virtual DriveStats stats() const = 0;
   virtual WriteCalls write_calls() const = 0;

@@ -11,8 +11,8 @@
 
 namespace firn::volume {
 
-/// One shard record to append. The drive fills the place fields of the header (segment, incarnation, nonce, offset,
-/// cluster), seals it, and writes header page and payload in one go.
+/// One shard record to append. The drive fills the header's location fields (segment, incarnation, nonce, offset,
+/// cluster), seals it, and writes header page and payload together.
 struct Append {
   RecordKey key;
   SetId set;
@@ -72,8 +72,8 @@ class DriveService {
   /// when fenced, io_error (which fences it).
   virtual Task<> append(Append request) = 0;
 
-  /// Makes every append that returned before this call durable; calls that overlap share one flush. A failure fences
-  /// the drive: what it was to cover is lost to the caller.
+  /// Makes every append that returned before this call durable. Concurrent calls share one flush. A failure fences the
+  /// drive, and the caller must treat those appends as lost.
   virtual Task<> sync() = 0;
 
   /// `append`, then `sync`: one trip instead of two where the drive is on another node.
@@ -95,7 +95,7 @@ class DriveService {
   /// this.
   virtual Task<std::vector<RecordInfo>> list(RecordKey after, std::size_t limit) = 0;
 
-  /// Appends to `set` under an epoch older than `epoch` are refused from now on, durably.
+  /// Durably rejects further appends to `set` with an epoch older than `epoch`.
   virtual Task<> raise_epoch(SetId set, SetEpoch epoch) = 0;
 
   virtual Task<DriveUsage> usage() = 0;

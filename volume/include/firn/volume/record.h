@@ -27,9 +27,9 @@ struct RecordHeader {
   std::uint64_t header_xxh3;  ///< Covers the page with this field zeroed. Checked before any other field.
   std::uint16_t version;
   std::uint8_t shard;        ///< 0..k-1 data, k..k+m-1 parity.
-  std::uint8_t data_shards;  ///< k and m of the set when this was written: a record explains itself.
+  std::uint8_t data_shards;  ///< The set's k and m at write time, so a record is self-describing.
   std::uint8_t parity_shards;
-  std::uint8_t reserved0[3];  ///< Zero; a reader refuses anything else.
+  std::uint8_t reserved0[3];  ///< Zero. Readers reject any other value.
   std::uint32_t set;
   std::uint32_t set_epoch;
   std::uint64_t lease;  ///< ExtentId.
@@ -46,7 +46,7 @@ struct RecordHeader {
   std::uint64_t offset_bytes;   ///< This header's offset in its segment.
   std::uint8_t cluster[16];
   std::uint64_t owner_bucket;            ///< A hint for people and fsck; no decision reads it.
-  std::uint64_t written_unix_ms;         ///< For people; no decision reads it.
+  std::uint64_t written_unix_ms;         ///< For diagnostics only.
   std::uint8_t reserved2[384];           ///< Zero.
   std::uint64_t block_xxh3[kBlocksMax];  ///< XXH3-64 of each 4 KiB block of the chunk; zero past the last.
   std::uint8_t reserved3[1536];          ///< Zero.
@@ -64,7 +64,7 @@ struct RecordKey {
 
 /// Magic, version, checksum and reserved fields. Errc::corrupt or Errc::unsupported_version.
 Result<> verify_header(const RecordHeader& header);
-/// `verify_header`, and that it is the record asked for.
+/// Runs `verify_header`, and checks that the record has this key.
 Result<> verify_identity(const RecordHeader& header, const RecordKey& key);
 /// Compares whole blocks with the header's checksums; `first_block` is the number of `blocks`' first. Errc::corrupt
 /// names it.

@@ -27,7 +27,7 @@ struct PeerAddress {
 /// down.
 Result<std::vector<boost::asio::ip::address>> look_up_name(const std::string& host);
 
-/// A drive on another node, for as long as that node has it open: a drive that was opened again is another service.
+/// One opening of a drive on another node. A reopened drive is a new service.
 struct RemoteDrive {
   NodeId node;
   Uuid uuid;
@@ -45,8 +45,8 @@ struct PeerStatus {
 };
 
 /// The drives of other nodes, over the shard protocol (docs/formats/shard-protocol.md). Keeps one connection per io
-/// thread and peer, opened when first needed and again by itself; the first io thread's is kept up always and shows
-/// whether the peer is there and which drives it serves.
+/// thread and peer, opened on demand and reopened automatically. The first io thread's connection is always kept open,
+/// and reports the peer's liveness and drives.
 ///
 /// Threads: any; drive calls on io threads, each over its thread's connection. Events run on the first io thread and
 /// must not block. Memory: a few KB per connection, plus the requested data. Appends are sent from the caller's memory,
@@ -70,8 +70,7 @@ class RemoteDrives {
   struct Events {
     /// A drive that was not there before, or was opened again: Client::connect(service->index(), service).
     std::function<void(const RemoteDrive&)> drive_opened;
-    /// A peer was reached, is lost, or was found to be gone. Told after a change alone; every peer begins as not
-    /// reachable.
+    /// Called when a peer becomes reachable or unreachable, or is found to be gone. Every peer starts as unreachable.
     std::function<void(const PeerStatus&)> peer_changed;
   };
 
@@ -80,12 +79,12 @@ class RemoteDrives {
   static Result<std::unique_ptr<RemoteDrives>> make(Runtime& runtime, Options options, Events events);
   virtual ~RemoteDrives() = default;
 
-  /// Begins to connect to a peer, or goes on at its new address.
+  /// Starts connecting to a peer, or updates its address.
   virtual void add(PeerAddress peer) = 0;
   virtual void remove(NodeId peer) = 0;
   virtual std::vector<PeerStatus> status() const = 0;
-  /// Ends every connection; requests under way answer drive_unreachable, and later ones too. The last call, before the
-  /// runtime stops. Drives may be held on to.
+  /// Closes every connection. Pending and later requests fail with drive_unreachable. Must be the last call, before the
+  /// runtime stops. Callers may keep their drive pointers.
   virtual Task<> stop() = 0;
 };
 

@@ -29,8 +29,8 @@ class ShardServer {
     /// The limit on one drive's pending work for peers: about 30 records or 2,000 small requests, which saturates any
     /// drive. Further requests fail at once with Errc::slow_down. Other drives are unaffected.
     std::uint64_t drive_bytes_max = 32ULL << 20;
-    /// Answers that peers have yet to take, over all connections: as much as several that hang at once leave lying.
-    /// Beyond it a peer is not listened to before it has taken its own.
+    /// The limit on unsent responses over all connections, enough for several hung peers. Beyond it, a peer's requests
+    /// are not read until it has received its responses.
     std::uint64_t answer_bytes_max = 128ULL << 20;
     /// One per io thread of every peer, plus room for reconnections before the old connections time out. At the limit,
     /// a new connection evicts the oldest unauthenticated one. Authenticated connections are never evicted.

@@ -8,7 +8,7 @@
 
 namespace firn::volume {
 
-/// Where the bytes of an extent lie: pure arithmetic on its length and shape, the same on every node and in every
+/// The layout of an extent's bytes: pure arithmetic on its length and shape, the same on every node and in every
 /// version.
 ///
 /// All stripes but the last hold k chunks of kChunkBytesMax. The last one's chunk is the remaining bytes over k,
@@ -25,7 +25,7 @@ class StripeGeometry {
   /// The bytes after the header page in a data or parity shard's record, in full blocks.
   std::uint32_t stored_bytes(std::uint32_t stripe, std::uint8_t shard) const;
 
-  /// A place in the extent.
+  /// A position in the extent.
   struct Place {
     std::uint32_t stripe = 0;
     std::uint8_t shard = 0;

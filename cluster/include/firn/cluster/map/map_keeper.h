@@ -16,7 +16,7 @@
 
 namespace firn::server {
 
-/// Keeps the cluster map true: records which drives are out, and tells the volume tier.
+/// Maintains the cluster map: records which drives are out, and updates the volume tier.
 ///
 /// A change is first recorded in the metadata, so that no commit with an older epoch can succeed. Writers then get the
 /// new map. Last, the drives are fenced against appends of the older epoch, which may overlap with later changes.
@@ -42,12 +42,12 @@ class MapKeeper {
   Task<> change(std::function<void(MapChange&)> changes);
   /// Another node has recorded this map. From any thread; returns at once.
   void note(metadata::MapRecord map);
-  /// As recorded last. On io thread 0.
+  /// The last recorded map. On io thread 0.
   const metadata::MapRecord& current() const { return current_; }
 
   /// The drive failed. Returns at once; the map follows as soon as metadata has recorded it.
   void put_out(DriveIndex drive, const Error& why);
-  /// It holds all it should again.
+  /// Marks the drive in, once it has all its shards again.
   void put_in(DriveIndex drive);
 
  private:
@@ -82,7 +82,7 @@ class MapKeeper {
   bool turn_taken_ = false;
   boost::asio::steady_timer turn_ends_;  // Never expires; cancelled when a turn ends.
   metadata::MapRecord current_;
-  std::pair<std::size_t, std::size_t> told_;  // Drives in, and all: as the log said last.
+  std::pair<std::size_t, std::size_t> told_;  // The last logged counts of drives in and of all drives.
   std::deque<Request> waiting_;
   bool running_ = false;
 };

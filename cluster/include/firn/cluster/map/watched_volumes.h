@@ -8,7 +8,7 @@
 
 namespace firn::server {
 
-/// Extents being written, by the version of the map that was known when each was begun.
+/// Counts the extents being written, by the map version at their start.
 ///
 /// Threads: any.
 class WritesUnderWay {
@@ -25,7 +25,7 @@ class WritesUnderWay {
 
 /// A volume client that tracks writers, to detect when all writes to closed sets have ended.
 ///
-/// Threads, durability, memory: those of the client below it.
+/// Threads, durability, memory: as for the wrapped client.
 class WatchedVolumes final : public volume::Client {
  public:
   explicit WatchedVolumes(std::unique_ptr<volume::Client> below) : below_(std::move(below)) {}

@@ -10,8 +10,8 @@
 
 namespace firn::server {
 
-/// How far the clocks of other nodes are from this one's. A node whose clock is 15 minutes wrong refuses every request
-/// that is signed, and nothing else shows it.
+/// Tracks the clock skew of other nodes. A node whose clock is 15 minutes off rejects every signed request, with no
+/// other symptom.
 ///
 /// Threads: any. Memory: some numbers for each node.
 class ClockComparison final : public Clock {
@@ -26,9 +26,9 @@ class ClockComparison final : public Clock {
   /// Records the time that a node just reported; 0 from older releases. Warns and returns true when its skew first
   /// exceeds the limit.
   bool heard(NodeId node, std::uint64_t unix_ms);
-  /// By how much each node's is ahead of this one's; negative where it is behind.
+  /// How far each node's clock is ahead of this one. Negative if it is behind.
   std::map<NodeId, std::chrono::seconds> ahead() const;
-  /// The largest difference; 0 when no node has said anything.
+  /// The largest skew. 0 if no node has reported its time.
   std::chrono::seconds apart() const;
 
   /// This node's time, unless most clocks agree on another. Dates that other nodes' clients check come from here.

@@ -18,9 +18,9 @@ namespace firn::server {
 class Departure {
  public:
   using Time = std::chrono::steady_clock::time_point;
-  /// The leader looks twice a second, and closes sets by one commit. One of an older release never does.
+  /// The leader polls twice a second, and closes sets with one commit. A leader of an older release never does.
   static constexpr std::chrono::seconds kClosingPatience{5};
-  /// How long writes that have begun may go on before the drives go out, which fails them.
+  /// How long running writes may continue before the drives are marked out, which fails them.
   static constexpr std::chrono::seconds kWritesPatience{10};
 
   Departure(NodeId own, Time now) : own_(own), begun_(now) {}

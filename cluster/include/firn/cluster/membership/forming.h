@@ -54,9 +54,9 @@ struct FormingStep {
 
 /// Decides from the peers' responses. A peer that is not responding is represented by an Error.
 ///
-/// A cluster begins on node 1 alone, when every other node has answered that it has never heard of one. So there is
-/// never a second beginning, whichever nodes are missing or were wiped.
-/// Errc::invalid_argument with a message for people when this node can't become part of the cluster as it is.
+/// Only node 1 creates a cluster, and only after every other node has responded that it knows of none. So a second
+/// cluster is never created, whichever nodes are down or wiped. Errc::invalid_argument, with a message for the
+/// operator, if this node cannot join in its current state.
 Result<FormingStep> next_step(const Newcomer& self, const std::map<NodeId, Result<Hello>>& answers);
 
 /// The drives of `node`, given each node's drive count. Node 1's drives come first.

@@ -30,14 +30,14 @@ struct Hello {
   bool begun = false;           ///< It has had metadata, so the cluster exists.
   std::uint16_t drive_count = 0;
   std::uint16_t drives_total = 0;       ///< At cluster creation. 0 if unknown.
-  std::optional<erasure::Shape> shape;  ///< The cluster's, or the one it was asked to begin with.
+  std::optional<erasure::Shape> shape;  ///< The cluster's shape, or the configured initial one.
   std::vector<DriveIndex> yours;        ///< The requester's drives, as far as known.
   struct Drive {
     DriveIndex index;
     Uuid uuid;
     bool well = false;                 ///< Healthy: open, not failed, and all its missing shards are queued for repair.
     std::uint64_t capacity_bytes = 0;  ///< File system size. 0: not reported, as in older releases.
-    bool keeps_metadata = true;        ///< One of the node's start. Older releases don't say.
+    bool keeps_metadata = true;        ///< One of the node's initial drives. Absent in older releases.
     DriveCondition condition = {};
     friend bool operator==(const Drive&, const Drive&) = default;
   };
@@ -51,9 +51,9 @@ struct Hello {
   bool closing = false;  ///< It is about to stop: new extents must avoid its drives.
   std::uint64_t writes_since = 0;  ///< The map's version that its oldest write under way began with.
   std::vector<NodeId> unreached;   ///< The nodes whose drives it cannot reach.
-  std::string host;                ///< Where it is reached, as its own list says.
+  std::string host;                ///< Its address, from its own node list.
   std::uint16_t port = 0;
-  std::string zone;                           ///< Where it stands; empty: it was not told.
+  std::string zone;                           ///< Empty if not configured.
   bool retired = false;                       ///< The requester is known to be retired.
   std::uint64_t moving_bytes_per_second = 0;  ///< The rate at which shards move to its drives.
   /// The node's repair rate. Unset in older releases, where only the leader repairs.
@@ -61,11 +61,11 @@ struct Hello {
   std::uint64_t repairs_failing = 0;  ///< Extents whose last repair on this node failed. Older releases send none.
   std::uint16_t root_digest = 0;      ///< The digest of its root credential. 0: not reported.
   std::uint64_t history = 0;          ///< Its metadata's recovery generation. Absent in older releases.
-  std::uint64_t unix_ms = 0;          ///< The time by its clock; 0: not said, as by nodes of older releases.
+  std::uint64_t unix_ms = 0;          ///< Its clock. 0: not reported, as in older releases.
   std::string version;                ///< For display. Empty from older releases, which send no uptime either.
   std::uint64_t uptime_seconds = 0;
 
-  std::uint32_t key_id = 0;  ///< Tells cluster keys apart. Older releases send none.
+  std::uint32_t key_id = 0;  ///< Identifies the cluster key. Older releases send none.
   bool founds = false;       ///< It has received `firn init`.
   // For joining a cluster whose metadata was restored or forced. Each is left out when it is empty or false.
   std::vector<Drive> formatted;       ///< The drives of a node that has no metadata yet; only index and uuid are set.
@@ -87,7 +87,7 @@ struct Hello {
 /// Encodes all fields as JSON, except the multi-group fields if there is one metadata group. Decoding skips unknown
 /// fields, so that later releases can add some.
 std::string encode(const Hello& hello);
-/// Errc::corrupt for what is not one; unsupported_version for a release that is more than one apart.
+/// Errc::corrupt if malformed; unsupported_version if the releases differ by more than one.
 Result<Hello> decode_hello(std::string_view text);
 
 /// Two nodes with the same list have the same hash.

@@ -20,7 +20,7 @@ namespace firn::server {
 /// Threads: io thread 0.
 class Leadership {
  public:
-  /// Between looks at the other nodes.
+  /// The interval between polls of the other nodes.
   static constexpr std::chrono::milliseconds kWatchPause{500};
 
   struct Parts {
@@ -36,9 +36,9 @@ class Leadership {
     std::function<bool()> closing;
     /// The heartbeats of this node and of all members that respond.
     std::function<boost::asio::awaitable<std::vector<Hello>>()> hellos;
-    /// The other nodes that are known to be gone, if they don't answer. May be empty: then silence alone counts.
+    /// The peers that count as down at once if they do not respond. If empty, only timeouts count.
     std::function<std::vector<NodeId>()> gone;
-    /// Starts it; from now on this node leads.
+    /// Starts maintenance when this node becomes leader.
     std::function<objects::Maintenance*()> begin_maintenance;
     /// Called when this node loses leadership.
     std::function<boost::asio::awaitable<void>()> end_maintenance;
@@ -61,14 +61,14 @@ class Leadership {
   std::uint64_t reads_since(metadata::GroupId group) const {
     return liveness_ ? liveness_->reads_since(group, std::chrono::steady_clock::now()) : 0;
   }
-  /// The node answers clients, and stays.
+  /// Whether the node serves clients and is not stopping.
   bool serves(NodeId node) const { return liveness_ && liveness_->stays(node, std::chrono::steady_clock::now()); }
   /// Whether this node, as leader, must repair for a node that does not repair its own drives.
   bool repairs_for(NodeId node) const {
     return liveness_ && !liveness_->repairs(node, std::chrono::steady_clock::now());
   }
-  /// Some nodes that this one hears have not reached each other for long. No shards should begin to move: sets that do
-  /// without one of them would get shards there.
+  /// Whether some reachable nodes have long been partitioned from each other. No moves should start: sets that avoid
+  /// one of these nodes would get shards on it.
   bool some_are_cut_off() const { return some_are_cut_off_; }
   /// The full and slow drives, as of the last poll. The map has sets without them, where that is possible.
   const std::set<DriveIndex>& closed_drives() const { return closed_; }
@@ -82,7 +82,7 @@ class Leadership {
   const Parts parts_;
   boost::asio::steady_timer pause_;
   bool woken_ = false;
-  std::unique_ptr<Liveness> liveness_;  // While this node leads, as are the next two.
+  std::unique_ptr<Liveness> liveness_;  // Set only on the leader, like the next two.
   objects::Maintenance* maintenance_ = nullptr;
   bool some_are_cut_off_ = false;
   std::set<DriveIndex> closed_;

@@ -21,12 +21,12 @@ namespace firn::server {
 class Liveness {
  public:
   using Time = std::chrono::steady_clock::time_point;
-  /// A node that serves answers twice a second. Longer than a pause that a busy machine makes; short, because until its
-  /// drives are out a write that needs them fails.
+  /// A serving node responds twice a second. The timeout exceeds a busy machine's pauses, but is short, because writes
+  /// that need the node's drives fail until they are marked out.
   static constexpr std::chrono::milliseconds kSilenceMax{2'500};
 
-  /// How long the drives of a node that is back wait for every other node to reach it: until one does, what it writes
-  /// to them fails. Each tries once a second. Longer would be wrong: two may be cut off from each other alone.
+  /// How long a returned node's drives stay out until all other nodes reach it, since writes from the others would
+  /// fail. Each retries once a second. The wait is bounded because two nodes may be partitioned only from each other.
   static constexpr std::chrono::milliseconds kReachPatience{2'500};
 
   /// How long a silent node's last report of open readers stays valid. They may still be reading, for example if the
@@ -39,7 +39,7 @@ class Liveness {
   /// Volumes are enlarged one after another. Their sizes are recorded together, so that no shard moves in between.
   static constexpr std::chrono::minutes kResizePatience{10};
 
-  /// This node leads from now on.
+  /// Created when this node becomes leader.
   Liveness(const std::vector<NodeId>& nodes, Time now) { know(nodes, now); }
   /// Sets the current members and forgets all others. A new member's timeout starts at `now`.
   void know(const std::vector<NodeId>& nodes, Time now);
@@ -50,7 +50,7 @@ class Liveness {
   struct Changes {
     std::vector<DriveIndex> out, in;
     std::vector<DriveIndex> closing, reopening;
-    std::vector<std::pair<DriveIndex, std::uint64_t>> capacities;  ///< As to be recorded, in bytes.
+    std::vector<std::pair<DriveIndex, std::uint64_t>> capacities;  ///< The sizes to record, in bytes.
     std::vector<std::pair<NodeId, std::string>> zones;
     std::vector<std::set<DriveIndex>> cut_off;  ///< Each: in, and not reached by some node, which needs sets without.
     bool empty() const {
@@ -68,8 +68,8 @@ class Liveness {
 
   /// The drives that are in, and full or slow by their nodes' last heartbeats.
   std::set<DriveIndex> closed_drives(const metadata::MapRecord& map) const;
-  /// Drives that stay out because their node serves others in their places, and has for `kSilenceMax`: while one is
-  /// being replaced, node and map may differ for a moment. Each is named once.
+  /// Drives that stay out because their node has served an unknown drive at their index for `kSilenceMax`. Node and map
+  /// may differ briefly during a replacement. Each drive is returned once.
   std::vector<DriveIndex> new_strangers(const metadata::MapRecord& map, Time now);
 
   /// The group's oldest lease under which any node may still write extents. 0 while some node has never sent a
@@ -83,7 +83,7 @@ class Liveness {
   /// `kReadersPatience` while a node has not reported, or if the nodes seen in that period differ in recovery
   /// generation.
   std::uint64_t reads_since(metadata::GroupId group, Time now) const;
-  /// Serves, and was heard within `kSilenceMax`.
+  /// Whether the node is healthy: it serves, and sent a heartbeat within `kSilenceMax`.
   bool well(NodeId node, Time now) const;
   /// The same, and it does not stop.
   bool stays(NodeId node, Time now) const;
@@ -94,14 +94,14 @@ class Liveness {
   struct Seen {
     Time well_at{};
     Time well_since{};
-    Time heard_at{};                   ///< Or when this node began to lead. That it is gone changes nothing here.
+    Time heard_at{};                   ///< The last heartbeat, or when this node became leader. Not changed by `gone`.
     std::optional<Hello> last;         ///< Its last heartbeat while serving.
-    std::map<NodeId, Time> unreached;  ///< By it, and since when.
+    std::map<NodeId, Time> unreached;  ///< The nodes that it cannot reach, and since when.
     std::optional<std::uint64_t> history;
-    Time history_at{};  ///< When it said so last, whether it served or not.
+    Time history_at{};  ///< When it last reported that, serving or not.
   };
   static bool stops(const Seen& seen);
-  /// 0 while it has said none.
+  /// 0 until the node has reported one.
   static LeaseId open_lease(const Seen& seen, metadata::GroupId group);
   /// When several stop, as when the cluster is stopped, no map would do for long.
   bool may_leave(NodeId node, Time now) const;

@@ -48,7 +48,7 @@ class ReleaseGate {
   }
 
   std::atomic<bool> any_outdated_{false};  ///< Spares each message the mutex.
-  mutable std::mutex mutex_;               ///< Guards what follows.
+  mutable std::mutex mutex_;               ///< Guards the fields below.
   std::uint32_t level_ = 1;
   std::map<NodeId, std::uint32_t> known_levels_;  ///< By their last heartbeat.
 };

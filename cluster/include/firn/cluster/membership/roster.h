@@ -12,8 +12,7 @@
 
 namespace firn::server {
 
-/// The nodes of the cluster and where they are: those of the list that this node was given, and those that the map
-/// names because they came later. Retired ones are no longer among them.
+/// The cluster's nodes and their addresses: the configured list, plus later nodes from the map, minus retired ones.
 ///
 /// Threads: any.
 class Roster {

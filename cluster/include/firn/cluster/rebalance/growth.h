@@ -16,7 +16,7 @@ namespace firn::server {
 /// the leader recomputes it after each change, so a new leader can continue.
 struct GrowthStep {
   std::vector<PlannedMove> begin;    ///< From drives that are in.
-  std::vector<PlannedMove> give_up;  ///< From drives that leave and are out: their shards are rebuilt elsewhere.
+  std::vector<PlannedMove> give_up;  ///< From draining drives that are out. Their shards are rebuilt elsewhere.
   std::size_t add_sets = 0;
 };
 /// Waits while a drive that is not draining is out or its node is about to stop, since it should return with its data.
@@ -27,7 +27,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
 /// How far it is.
 struct GrowthProgress {
   std::size_t moving = 0;   ///< Shards of sets under way.
-  std::size_t waiting = 0;  ///< That will move after these, as far as it is known now.
+  std::size_t waiting = 0;  ///< Slots queued to move next, as currently planned.
   /// Sets that would not survive the loss of one node.
   std::size_t sets_on_a_node = 0;
   /// The same of a zone, where there are several.

@@ -13,12 +13,12 @@ namespace firn::server {
 
 /// A metadata group's leader and voters.
 struct GroupLeadership {
-  NodeId leader;  ///< 0: nobody.
+  NodeId leader;  ///< 0: none.
   std::vector<NodeId> voters;
   friend bool operator==(const GroupLeadership&, const GroupLeadership&) = default;
 };
 
-/// One node gives the lead of a group to another.
+/// The transfer of one group's leadership.
 struct HandOver {
   std::size_t group = 0;
   NodeId from, to;
@@ -30,7 +30,7 @@ struct HandOver {
 /// resort, because its leader has the most work to restart.
 std::optional<HandOver> next_hand_over(const std::vector<GroupLeadership>& groups);
 
-/// As each of the cluster's nodes sees it.
+/// Every node computes the same result.
 GroupLeadership leadership_of(const metadata::Node& group);
 
 /// Whether `node` is caught up enough, in the leader's view, to take over without a long pause.
@@ -45,11 +45,11 @@ bool all_nodes_stay(const metadata::MapRecord& map);
 class LeaderSpread {
  public:
   using Time = std::chrono::steady_clock::time_point;
-  /// Nothing may have changed for so long. Longer than a node's restart takes from one of its steps to the next, and
-  /// than the nodes need to see one step before the next.
+  /// How long the leaders must be stable before a transfer. Longer than the gap between the steps of a node's restart,
+  /// and than the nodes need to observe the previous transfer.
   static constexpr std::chrono::seconds kSteadyTime{10};
 
-  /// Asked again and again. `steady`: nothing else speaks against it now.
+  /// Called periodically. `steady`: nothing else forbids a transfer now.
   std::optional<HandOver> look(std::vector<GroupLeadership> groups, bool steady, Time now);
 
  private:

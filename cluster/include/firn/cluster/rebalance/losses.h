@@ -15,7 +15,7 @@
 
 namespace firn::server {
 
-/// The map for planning: as if those of the drives that are out were to leave.
+/// The map for planning, in which the `lost` drives that are out count as draining.
 metadata::MapRecord as_if_leaving(metadata::MapRecord map, const std::set<DriveIndex>& lost);
 
 /// Sets that cannot be rebuilt until drives that are out return.
@@ -39,20 +39,20 @@ class Losses {
     Runtime& runtime;
     metadata::Client& metadata;
     MapKeeper& keeper;
-    /// Whether the node answers clients, and stays.
+    /// Whether the node serves clients and is not stopping.
     std::function<bool(NodeId)> serves;
     /// Finds a drive on any node. Null if it is unreachable.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
   };
   explicit Losses(Parts parts) : parts_(std::move(parts)), gate_(parts_.runtime.io(0).get_executor()) {}
 
-  /// As of now. True when there is something new to plan by.
+  /// Updates the lost drives. Returns true if there is a new result to plan with.
   bool look(const std::set<DriveIndex>& lost, Time now);
   /// The map as it is while nothing is known, or nothing can be done.
   metadata::MapRecord map_to_plan() const;
   /// The sets of that map whose moves must wait.
   std::set<SetId> held() const;
-  /// A place of the set went to another drive.
+  /// Records that a slot of the set was reassigned.
   void given_up(SetId set) {
     waiting_.insert(set);
     given_up_.insert(set);

@@ -48,7 +48,7 @@ class Mover {
     /// This node's copy rate limit, which leaves most drive bandwidth to clients.
     std::uint64_t bytes_per_second = 100ULL << 20;
     RequestLoad* yields_to = nullptr;
-    /// How long readers and writers with an older map may still look at the drive a shard has left.
+    /// How long readers and writers with an older map may still use the source of a finished move.
     std::chrono::milliseconds grace{30'000};
   };
   struct Progress {

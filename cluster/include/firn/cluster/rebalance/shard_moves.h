@@ -19,7 +19,7 @@
 
 namespace firn::server {
 
-/// The configuration entry that says that shards are on their way to the drive, which is swept when they are there.
+/// The configuration entry that marks a drive as receiving shards. The drive is swept once they have arrived.
 std::string receiving_entry(DriveIndex drive);
 
 /// The leader's part of a rebalance, which evens out drive usage and empties draining drives. It starts moves, abandons
@@ -36,7 +36,7 @@ class ShardMoves {
     MapKeeper& keeper;
     /// The leader's background work. Null on other nodes.
     std::function<objects::Maintenance*()> maintenance;
-    /// Whether the node answers clients, and stays.
+    /// Whether the node serves clients and is not stopping.
     std::function<bool(NodeId)> serves;
     /// Finds a drive on any node. Null if it is unreachable.
     std::function<std::shared_ptr<volume::DriveService>(DriveIndex)> find;
@@ -69,7 +69,7 @@ class ShardMoves {
   /// Also logs each newly lost drive.
   const std::set<DriveIndex>& lost_drives(Absences::Time now);
   Task<> note_receivers(std::set<DriveIndex> drives);
-  /// This node stops, or leads no longer.
+  /// Whether this node is stopping or has lost leadership.
   bool ends() const { return gate_.closed() || parts_.maintenance() == nullptr; }
   boost::asio::awaitable<void> give_up(std::vector<PlannedMove> moves);
   Task<> give_up(const PlannedMove& move);
@@ -83,7 +83,7 @@ class ShardMoves {
   std::uint64_t level_version_ = 0;  // The last map version that needed no new moves.
   Absences::Time level_until_;       // When that result expires.
   std::set<DriveIndex> lost_, closed_;
-  std::set<DriveIndex> receiving_;  // With an entry: to be swept once nothing is on its way to them.
+  std::set<DriveIndex> receiving_;  // Drives with an entry, to be swept once their incoming moves end.
   bool receiving_known_ = false;
   bool giving_up_ = false;
 };

@@ -56,7 +56,7 @@ class Reconciler {
   /// Also true between `begin` and the first `poll`, if the metadata was ever recovered.
   bool pending() const { return was_recovered(parts_.keeper.current()) && state_ != Reconciliation::done; }
 
-  /// This node has become the leader: forgets what it knew.
+  /// Resets the cached state when this node becomes leader.
   void begin();
   /// Takes the next step; long steps run in the background. The leader calls it periodically. Calls of `poll` and
   /// `readmit` must not overlap.

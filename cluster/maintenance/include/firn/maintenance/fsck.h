@@ -51,7 +51,7 @@ class Fsck {
   struct Options {
     std::size_t extents_per_page = 100;
     std::size_t records_per_page = 1'000;
-    std::optional<DriveIndex> only = {};  ///< Nothing is said of other drives.
+    std::optional<DriveIndex> only = {};  ///< Restricts the report to this drive.
   };
   Fsck(Parts parts, Options options) : parts_(std::move(parts)), options_(options) {}
 
@@ -62,7 +62,7 @@ class Fsck {
   using Extents = std::map<ExtentId, metadata::DegradedExtent>;
   struct SetPages;
   class DriveWalk;
-  /// Extents held, all those up to `end`.
+  /// All referenced extents up to `end`.
   struct Window {
     Extents extents;
     ExtentId end;

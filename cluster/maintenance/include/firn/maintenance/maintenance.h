@@ -33,16 +33,15 @@ struct MaintenanceContext {
   /// The group's lowest free sequence number whose extents may still have readers. If empty, only the grace period
   /// protects readers.
   std::function<std::uint64_t(metadata::GroupId)> reads_since = {};
-  /// As `first_open_lease`, but without nodes that have been silent for long; 0: no further than that. May be empty:
-  /// there are no other nodes.
+  /// Like `first_open_lease`, but ignoring nodes that have long been silent. 0: use only `first_open_lease`. May be
+  /// empty if there are no other nodes.
   std::function<LeaseId(metadata::GroupId)> first_open_lease_heard = {};
   /// Whether this node repairs the drive's missing shards. May be empty if there are no other nodes.
   std::function<bool(DriveIndex)> repairs = {};
 };
 
-/// Has the next orphan sweep of the drive begin at `from`, if it would begin later: records of that lease, and of any
-/// above it, may have come back. Recorded, so a crash forgets nothing. The drive must be out, or Maintenance must not
-/// run: else its own `sweep_again` is to be used.
+/// Durably rewinds the drive's next orphan sweep to `from`, because records of that and later leases may have
+/// reappeared. The drive must be out, or Maintenance stopped. Otherwise use its `sweep_again`.
 Task<> sweep_again_from(metadata::Client& metadata, DriveIndex drive, LeaseId from);
 
 /// Restores full redundancy to extents that are recorded as degraded or found damaged. In a cluster, each node rebuilds
@@ -76,7 +75,7 @@ class Repair {
   virtual jobs::Job job() = 0;
   /// A read or a scrub found it bad: it will be recorded as missing, and rebuilt.
   virtual void report(const volume::DamagedRecord& record) = 0;
-  /// There may be something to repair: a drive is in again, or has another shard's place.
+  /// Wakes repair, because a drive was marked in or got a new shard slot.
   virtual void poke() = 0;
   virtual Progress progress() const = 0;
 };
@@ -105,7 +104,7 @@ class Maintenance {
 
   /// The drive may hold extents that were freed, whatever was recorded of it: all of it will be walked.
   virtual Task<> sweep_again(DriveIndex drive) = 0;
-  /// It was out, and is in again.
+  /// Reports that a drive was marked in again.
   virtual void drive_returned(DriveIndex drive) = 0;
 };
 

@@ -11,11 +11,11 @@
 
 namespace firn::server {
 
-/// Records one shard of one set as missing, of all extents there are: its drive does not come back. Walks extents, not
-/// keys; may be repeated after a crash. Errc::cancelled once `ends` says so.
+/// Marks one shard as missing in every extent of a set, because its drive is lost. Scans extents, not keys. Idempotent.
+/// Errc::cancelled once `ends` returns true.
 Task<> record_owed_shard(metadata::Client& metadata, SetId set, std::uint8_t shard, std::function<bool()> ends);
 
-/// The same of one record, found damaged: repair makes it anew from the other shards.
+/// The same for one damaged record, which repair rebuilds from the other shards.
 Task<> record_owed_record(metadata::Client& metadata, SetId set, const volume::RecordKey& record);
 
 /// Compares the drives present at startup with the map. Returns the replacement drives, including those from an

@@ -11,10 +11,10 @@
 
 namespace firn::server {
 
-/// Extents whose damage a job tells one by one: enough to see a pattern. The objects concerned are all named.
+/// How many damaged extents a job reports individually: enough to see a pattern. All affected objects are named.
 inline constexpr std::size_t kDetailsMax = 1'000;
 
-/// So many unreadable extents are kept to find their objects: 16 MB.
+/// The most unreadable extents that are kept for finding their objects: 16 MB.
 inline constexpr std::size_t kUnreadableExtentsMax = 1'000'000;
 
 struct UnreadableUpload {

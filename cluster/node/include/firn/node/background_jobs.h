@@ -19,7 +19,7 @@ class BackgroundJobs {
  public:
   BackgroundJobs(const NodeServices& node, objects::Store& store);
 
-  /// `leadership` is null on a single machine, which leads from the start.
+  /// `leadership` is null on a standalone server, which is always the leader.
   void start(const Reconciler& reconciler, const Leadership* leadership);
   boost::asio::awaitable<void> stop();
   /// Starts or ends the jobs of the cluster's leader.

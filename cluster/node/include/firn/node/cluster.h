@@ -55,7 +55,7 @@ class Cluster {
   ~Cluster();
 
   NodeId own() const { return NodeId{options_.cluster.own}; }
-  /// Where this node stands; empty: it was not told.
+  /// Empty if no zone is configured.
   const std::string& zone() const { return options_.zone; }
   const Roster& roster() const { return roster_; }
   const ClockComparison& clocks() const { return clocks_; }
@@ -73,16 +73,17 @@ class Cluster {
   /// `firn init`: empty nodes may found a cluster.
   void allow_founding();
 
-  /// Peers are answered from now on.
+  /// Starts responding to peers.
   Result<> listen();
-  /// Which directory is which drive of which cluster. Waits for the peers where this node's drives don't say it. Errc::
-  /// cancelled when `closing` begins to hold.
+  /// Determines the cluster, and each directory's drive. Waits for the peers if the local drives do not identify them.
+  /// Errc::cancelled once `closing` returns true.
   Task<DrivePlan> form(const std::vector<FoundDirectory>& found, std::function<bool()> closing);
   metadata::Node::ClusterOptions node_options(metadata::Node::Options local);
-  /// Peers may know of the cluster: the metadata is open, so that it has begun even if this node is gone.
+  /// Announces the cluster to peers. Call once the metadata is open, so that the cluster exists even if this node
+  /// fails.
   void announce();
 
-  /// Fills in what only the storage knows: drives, leases, whether it serves.
+  /// Fills in the storage layer's fields: drives, leases, and whether the node serves.
   using Complete = std::function<void(Hello&)>;
   void on_hello(Complete complete);
   void map_is(metadata::MapRecord map);
@@ -95,7 +96,7 @@ class Cluster {
   /// Startup then waits for an operator, and reports `why`.
   void metadata_failed(std::string why);
 
-  /// Every other node's answer.
+  /// Collects a heartbeat from every other node.
   boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all(bool with_reports = false);
   /// Replaces the report that this node sends to peers on request.
   void set_report(NodeReport report);
@@ -135,7 +136,7 @@ class Cluster {
   Task<Hello> ask(NodeId node, bool with_report);
   boost::asio::awaitable<Result<FormingStep>> settle(Newcomer self, std::function<bool()> closing);
   bool voters_are_there(metadata::Node& node) const;
-  /// The first map, once every node has said all its drives.
+  /// The first map, once every node has reported all its drives.
   std::optional<metadata::MapRecord> first_map_of(const std::map<NodeId, Result<Hello>>& answers);
   Task<> record_first_map(metadata::Node& node, metadata::MapRecord map, std::uint32_t level);
   void learn_layout(const std::map<NodeId, Result<Hello>>& answers);

@@ -32,7 +32,7 @@ Task<config::Config::Credential> settle_node_root(metadata::Client& metadata, co
 /// Lets nodes check that they have the same root credential. Never 0. It reveals nothing without the cluster key, and
 /// is too short to reveal the password with it.
 std::uint16_t root_digest(const config::Config::Credential& pair, std::string_view cluster_key);
-/// Tells cluster keys apart; never 0.
+/// Identifies a cluster key. Never 0.
 std::uint32_t cluster_key_id(std::string_view cluster_key);
 
 /// Tracks nodes whose root credential differs from this node's. Each node accepts only its own, so a request would
@@ -51,7 +51,7 @@ class RootComparison {
   std::set<NodeId> others_;  // Guarded by mutex_.
 };
 
-/// How a machine by itself stores the pair in the metadata configuration, under `metadata::kRootEntry`
+/// The format in which a standalone server stores the credential under `metadata::kRootEntry`
 /// (docs/formats/configuration-entries.md).
 std::string encode_root(const config::Config::Credential& pair);
 Result<config::Config::Credential> decode_root(std::string_view value);

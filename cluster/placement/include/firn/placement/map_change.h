@@ -31,7 +31,7 @@ std::size_t sets_for(std::size_t drives);
 /// Counts the sets with a slot that is on the drive or still moving off it.
 std::size_t places_on(const metadata::MapRecord& map, DriveIndex drive);
 
-/// The map of a cluster that begins: many sets, spread over nodes and then drives. `drives` say whose they are.
+/// A new cluster's map: many sets, spread over nodes and then drives. Each of `drives` names its node.
 metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRecord> drives, erasure::Shape shape);
 
 erasure::Shape shape_of(const metadata::SetRecord& set);
@@ -50,8 +50,8 @@ std::optional<erasure::Shape> shape_for_outage(const metadata::MapRecord& map, c
 /// single drives (2|2|1|1 with two of six out), or many over nodes. If too few nodes remain for that, the sets use the
 /// narrow coding, and accept extents only until the cluster's own coding fits again.
 ///
-/// Sets are never dropped, so in a cluster those that were formed in need serve in the next need too: drives that are
-/// in stand in for the others, and give the places back when these return.
+/// Sets are never dropped, so a cluster reuses temporary sets in later outages. Drives that are in substitute for the
+/// others, and hand the slots back when those return.
 class MapChange {
  public:
   explicit MapChange(metadata::MapRecord before, std::uint32_t feature_level = 1);
@@ -67,10 +67,10 @@ class MapChange {
   /// Replaces the drive with an empty one, which stays out until its missing shards are rebuilt.
   void replace(DriveIndex drive, const Uuid& uuid);
 
-  /// The shard's place moves to another drive: it takes appends from now on, and both are read. Until that is finished
-  /// it can move nowhere but back.
+  /// Starts moving a slot to `to`, which receives all new appends. Both drives are read. An unfinished move can only be
+  /// reversed, not redirected.
   void begin_move(SetId set, std::uint8_t shard, DriveIndex to);
-  /// `to` holds all that the drive before it had.
+  /// Records that `to` has all the source's shards.
   void finish_move(SetId set, std::uint8_t shard, DriveIndex to);
   /// Reassigns a slot of a lost drive. Does nothing if the drive has returned. Commits no longer count shards on the
   /// lost drive. The slot counts as missing until its shards are queued for repair and `end_give_up` is called.
@@ -101,7 +101,7 @@ class MapChange {
   /// Leaves a gap before the next drive number, for drives that a recovered map does not know. Idempotent.
   void skip_drive_numbers();
 
-  /// As changed so far.
+  /// The map with the changes so far.
   const metadata::MapRecord& map() const { return map_; }
   /// The new map, or nothing if all was so already.
   std::optional<metadata::MapRecord> finish();

@@ -25,16 +25,16 @@ bool is_being_given_up(const metadata::SetRecord& set, std::uint8_t shard, Drive
 /// Whether the shard is readable on its drive, or on the source of a move in progress.
 bool can_be_read(const metadata::MapRecord& map, const metadata::SetRecord& set, std::size_t shard);
 
-/// The index after all that were ever given.
+/// The lowest index above all that were ever issued.
 std::uint32_t next_drive(const metadata::MapRecord& map);
-/// It was in the map once.
+/// Whether the drive used to be in the map.
 bool was_retired(const metadata::MapRecord& map, DriveIndex drive);
 
 /// In the map, and not out.
 bool is_in(const metadata::MapRecord& map, DriveIndex drive);
 /// The drive's node. 0 on a standalone server, or for an unknown drive.
 NodeId owner_of(const metadata::MapRecord& map, DriveIndex drive);
-/// The map has it as the drive of another node than this one.
+/// Whether the map assigns the drive to a different node.
 bool is_anothers(const metadata::MapRecord& map, DriveIndex drive, NodeId node);
 std::vector<DriveIndex> drives_of_node(const metadata::MapRecord& map, NodeId node);
 /// Some of its drives are not out.
@@ -53,7 +53,7 @@ std::string zone_of(const metadata::MapRecord& map, NodeId node);
 /// not move for another drive model or a file system with shared space. `said` is 0 if no size was reported.
 std::uint64_t noted_capacity(std::uint64_t recorded, std::uint64_t said);
 
-/// For placement: one cluster's sets need not be another's.
+/// The placement seed, which differs between clusters.
 std::uint64_t seed_of(const Uuid& cluster);
 
 }  // namespace firn::server

@@ -17,9 +17,9 @@ inline constexpr erasure::Shape kDefaultShape{4, 2};
 struct PlacementDrive {
   DriveIndex index;
   std::string domain;     ///< The failure domain: its node.
-  double weight = 1;      ///< In proportion to how much it should have.
-  bool leaving = false;   ///< Is to have none.
-  std::string zone = {};  ///< Where the node stands; all alike where that is not told.
+  double weight = 1;      ///< Proportional to its target share.
+  bool leaving = false;   ///< Draining: its target share is zero.
+  std::string zone = {};  ///< Its node's zone. The same for all drives if zones are not in use.
   bool closed = false;    ///< Full or slow: no shard moves to it.
 };
 
@@ -40,7 +40,7 @@ inline constexpr std::uint32_t kLevelOfNarrowSets = 3;
 /// over the nodes of a zone, and over the drives of a node. Drives that leave take none.
 struct Spread {
   struct Zone {
-    std::size_t domains = 0;  ///< With drives that take shards, as is `weight`.
+    std::size_t domains = 0;  ///< Counts only drives that accept shards, like `weight`.
     double weight = 0;
     std::size_t most = 0;
   };
@@ -63,7 +63,7 @@ struct Spread {
   bool possible_ = false;
 };
 
-/// The places of `count` sets: shard i of the n-th set is on `[n][i]`.
+/// Assigns the slots of `count` sets: shard i of set n is on `[n][i]`.
 ///
 /// Spreads each set as evenly as possible over zones and domains (six shards over four nodes: 2|2|1|1), then over each
 /// domain's drives. Across all sets, a domain's drives are loaded roughly by weight, and equal drives differ by at most

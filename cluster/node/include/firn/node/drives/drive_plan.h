@@ -23,16 +23,16 @@ struct FoundDirectory {
   volume::DriveInspection inspection;
   /// Set when it could not be looked at, or its identity is damaged.
   std::optional<Error> failure;
-  /// It is an empty mount point whose file system is not there: taking it would fill the system's own.
+  /// An empty mount point without its file system. Using it would fill the root file system.
   bool unmounted = false;
   /// The metadata tier has been on this drive: something may have been acknowledged.
   bool has_metadata = false;
   MetadataKind metadata = MetadataKind::unknown;
 };
 
-/// It is a drive, whose identity can be read.
+/// Whether the directory has a readable drive identity.
 bool is_drive(const FoundDirectory& directory);
-/// It may become a drive.
+/// Whether the directory may be formatted.
 bool is_empty(const FoundDirectory& directory);
 /// Came to its node later, and keeps no metadata: that is on the drives of the node's start.
 bool was_added(const FoundDirectory& directory);
@@ -49,17 +49,17 @@ struct DrivePlan {
     Action action = Action::open;
     std::filesystem::path path;
     Uuid drive;          ///< For `open`.
-    std::string why;     ///< For `without`, in words.
+    std::string why;     ///< The reason for `without`.
     bool added = false;  ///< As `was_added`.
   };
   bool first_start = false;
-  /// The drives hold records of objects and no metadata: to start anew would give the extents' names out once more.
+  /// The drives hold object records but no metadata. A fresh start would reuse their extent ids.
   bool metadata_is_lost = false;
   Uuid cluster;  ///< At the first start, `format_drives` sets it.
   erasure::Shape shape;
   std::uint16_t drives = 0;   ///< The cluster's drive count.
   std::vector<Place> places;  ///< One for each drive of the cluster, in index order.
-  /// Directories of a cluster's node that are no drives: which they stand for, the cluster map will tell.
+  /// A cluster node's unformatted directories, which only the cluster map can match to drives.
   std::vector<Place> unplaced;
 };
 
@@ -71,16 +71,16 @@ std::string why_missing(const DrivePlan::Place& place);
 /// Plans a directory's use as drive `index`. The first start creates a missing directory.
 DrivePlan::Place place_of(DriveIndex index, const FoundDirectory& directory, bool first_start);
 
-// These answer Errc::invalid_argument with a message for people.
-/// Refuses a directory that holds something else than a drive.
+// These fail with Errc::invalid_argument and a message for the operator.
+/// Rejects a directory that holds anything other than a drive.
 Result<> check_contents(const FoundDirectory& directory);
 /// Rejects a drive that belongs to a different cluster than `first`.
 Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirectory& first);
-/// Refuses to be `asked` for another coding than these drives were made with.
+/// Rejects a configured coding that differs from the one that the drives were formatted with.
 Result<> check_coding(std::optional<erasure::Shape> asked, erasure::Shape made_with);
 
-/// Decides from what was found. Errc::invalid_argument with a message for people when a directory holds something else,
-/// belongs to another cluster, stands for a drive twice, or when too few drives are there.
+/// Plans the use of the directories. Errc::invalid_argument, with a message for the operator, if a directory holds
+/// foreign files, belongs to another cluster or duplicates a drive, or if too few drives are present.
 Result<DrivePlan> plan_drives(const std::vector<FoundDirectory>& found, std::optional<erasure::Shape> asked);
 
 }  // namespace firn::server

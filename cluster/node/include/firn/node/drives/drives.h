@@ -16,7 +16,7 @@ namespace firn::server {
 /// The metadata tier has been there. Blocks.
 bool holds_metadata(const std::filesystem::path& drive);
 
-/// Looks at every directory at once; changes nothing.
+/// Inspects all directories concurrently. Changes nothing.
 boost::asio::awaitable<std::vector<FoundDirectory>> look_at_drives(Runtime& runtime, volume::Disk& disk,
                                                                    const std::vector<std::filesystem::path>& paths);
 

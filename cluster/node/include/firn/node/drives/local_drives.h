@@ -30,7 +30,7 @@ class LocalDrives {
   };
   explicit LocalDrives(Parts parts) : parts_(parts) {}
 
-  /// Chooses the I/O backend. Comes before all else.
+  /// Chooses the I/O backend. Call it first.
   Result<> open_disk();
   const volume::Disk& disk() const { return *disk_; }
 
@@ -52,7 +52,7 @@ class LocalDrives {
   boost::asio::awaitable<std::optional<Uuid>> identify(std::filesystem::path directory);
 
   const DrivePlan& plan() const { return plan_; }
-  /// Null if the drive has no place. Valid until the plan changes.
+  /// Null if the drive is not in the plan. Valid until the plan changes.
   const DrivePlan::Place* find_place(DriveIndex drive) const;
   void add_place(DrivePlan::Place place) { plan_.places.push_back(std::move(place)); }
   void remove_place(DriveIndex drive);

@@ -30,7 +30,7 @@ Result<NodeSurvey> survey_drives(const std::vector<FoundDirectory>& found, std::
 Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const NodeSurvey& survey,
                             const std::vector<DriveIndex>& own);
 
-/// This node's drives as far as its directories say. An Error where none does.
+/// This node's drives according to its directories. Fails if none identifies a drive.
 Result<std::vector<DriveIndex>> own_drives(const std::vector<FoundDirectory>& found);
 
 /// Whether unidentified directories can be matched to the `missing` drives by order. If one of several drives is only

@@ -18,7 +18,7 @@ Result<> settle_own_node(config::Config& config);
 /// "http://127.0.0.1:9000": an address a client on this machine can use.
 std::string endpoint(const config::Config& config, std::uint16_t port);
 
-/// The file a new root credential is written to when nobody watches a terminal: on the first drive, mode 0600.
+/// The file for a new root credential if there is no terminal: on the first drive, mode 0600.
 std::filesystem::path root_file(const std::filesystem::path& drive);
 /// NAME=VALUE lines with the names that AWS's tools read.
 std::string root_file_text(const config::Config::Credential& pair);

@@ -23,8 +23,8 @@ struct BecameNode {
 /// Errc::invalid_argument with a message for people, and nothing changed, when the list has too few nodes for the
 /// erasure coding, a drive is not there or out, or the drives are no single machine's.
 ///
-/// Threads: from the main thread, with no runtime of its own yet. Durability: done and synced when it returns; one that
-/// was cut short has changed nothing, or is finished by the same call or by the node's start.
+/// Threads: the main thread, before it has a runtime. Durability: complete and synced on return. An interrupted call
+/// has either changed nothing, or is completed by a rerun or by the node's start.
 Result<BecameNode> become_cluster(config::Config config);
 
 /// Reverts the conversion, which is possible until the node has started. Can be rerun after an interruption.

@@ -8,7 +8,7 @@
 
 namespace firn::server {
 
-/// The exchange of a single machine's metadata for that of a cluster's node, on all of its drives.
+/// Converts a standalone server to a cluster node, by swapping the metadata on all its drives.
 ///
 /// During the conversion each drive has a directory `changeover` with: `meta`, the new metadata, until it replaces
 /// DRIVE/meta; `ready`, once all drives have theirs; and `single`, the old metadata, for rollback. The machine is
@@ -26,7 +26,7 @@ class Changeover {
     ended,     ///< A node has started with it: there is no way back.
   };
 
-  /// `drives`: of the machine, all that are named. `before_step` is called before each change on a drive.
+  /// `drives`: all configured drives. `before_step` is called before each change on a drive.
   explicit Changeover(std::vector<std::filesystem::path> drives, std::function<void()> before_step = {})
       : drives_(std::move(drives)), before_step_(std::move(before_step)) {}
 
@@ -43,9 +43,9 @@ class Changeover {
   static std::filesystem::path folder(const std::filesystem::path& drive);
   /// Discards the prepared files if nothing was swapped yet.
   Result<> discard();
-  /// To its end. Errc::invalid_argument when a drive was never prepared.
+  /// Completes the conversion. Errc::invalid_argument if a drive was never prepared.
   Result<> finish();
-  /// The single machine's metadata is in its place again, on all drives. Errc::invalid_argument when there is no way.
+  /// Restores the standalone metadata on all drives. Errc::invalid_argument if that is no longer possible.
   Result<> take_back();
   /// The old metadata is removed: a node is about to write to the new.
   Result<> end();

@@ -8,8 +8,8 @@
 
 namespace firn::server {
 
-/// metadata::Node::force_membership for the node whose drives lie in these directories, all of them. Failures have a
-/// message for people.
+/// Runs metadata::Node::force_membership for the node with exactly these drives. Errors have a message for the
+/// operator.
 ///
 /// Threads: from the main thread, with no runtime of its own yet.
 Result<metadata::Node::ForcedMembership> force_membership(const std::vector<std::filesystem::path>& drives, bool force);

@@ -21,7 +21,7 @@ struct Restored {
 
 /// The operator's options for restoring a cluster node.
 struct RestoredNode {
-  NodeId node;                        ///< Which it is, where the drives don't say it.
+  NodeId node;                        ///< The node's number, if its drives do not identify it.
   std::uint16_t metadata_groups = 1;  ///< Where they are more than the backup has, the others are new.
 };
 
