@@ -375,7 +375,6 @@ Task<> LocalDrive::keep_reserve() {
   co_return taken;
 }
 
-/// Errc::drive_full: an older one is refused from now on, but a restart would forget that until there is space.
 Task<> LocalDrive::probe() {
   const Pass pass(*this);
   const CallCounter::Call call(syncs_);
@@ -389,6 +388,7 @@ Task<> LocalDrive::probe() {
   co_return co_await disk_->replace_small(directory_ + "/" + kEpochsFile, content);
 }
 
+/// Errc::drive_full: older epochs are rejected from now on, but that is not durable until there is space.
 Task<> LocalDrive::raise_epoch(SetId set, SetEpoch epoch) {
   const Pass pass(*this);
   {
