@@ -34,7 +34,7 @@ BufferArena::BufferArena() : base_(reserve()) {
 
 std::byte* BufferArena::take(std::size_t bytes) {
   const std::lock_guard lock(mutex_);
-  // The lowest that fits: memory that was touched before, as far as there is some.
+  // First fit, which prefers memory that is already faulted in.
   for (auto run = free_.begin(); run != free_.end(); ++run) {
     const auto [offset, length] = *run;
     if (length < bytes) continue;

@@ -32,7 +32,7 @@ class BufferArena {
   void merge_with_next(FreeRuns::iterator run);
 
   std::mutex mutex_;
-  std::byte* base_ = nullptr;  // Null where the system gives none; then there is never room.
+  std::byte* base_ = nullptr;  // Null if the mapping failed. All allocations then fail.
   FreeRuns free_;
 };
 

@@ -152,7 +152,7 @@ static_assert(one_name_per_errc_in_order(), "a new Errc needs its name here");
 
 std::string_view to_string(Errc code) {
   const auto index = static_cast<std::size_t>(code);
-  // Codes also arrive from other nodes: a number this build does not know is no bug of ours.
+  // Codes also arrive from other nodes, so an unknown number is not a bug.
   return index < kNames.size() ? kNames[index].text : std::string_view("unknown_error");
 }
 

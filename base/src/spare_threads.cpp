@@ -17,7 +17,7 @@
 namespace firn {
 namespace {
 
-/// Kept while there is nothing to do.
+/// The most idle threads that are kept.
 constexpr std::size_t kIdleMax = 16;
 /// Further threads end after this long without a call, so that a steady load does not start one for every call.
 constexpr std::chrono::seconds kSurplusIdleTime{2};

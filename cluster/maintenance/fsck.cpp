@@ -189,7 +189,7 @@ Task<> Fsck::pass_over(DriveWalk& walk, const Window& window, const volume::Reco
   co_return Unit{};
 }
 
-/// A record that should be there was not listed. It is missing if it still should be, and still is not.
+/// Rechecks an expected record that was not listed. It is missing if it is still expected and still absent.
 Task<> Fsck::record_missing(const DriveWalk& walk, Window& window, const metadata::DegradedExtent& extent,
                             const volume::RecordKey& key) {
   CO_TRY_LET(const bool found, co_await is_there(walk, extent.set, key));

@@ -69,9 +69,9 @@ void OrphanSweeper::look_again(DriveIndex drive) {
 }
 
 Task<> OrphanSweeper::sweep_again(DriveIndex drive) {
-  look_again(drive);  // First, so that a walk under way does not record its end after this.
+  look_again(drive);  // First, so that a running scan does not record its progress afterwards.
   for (GroupId group; group.value < context_.metadata.groups(); ++group.value) {
-    // Whatever is recorded now: a walk that just ended may have its record on the way.
+    // Write unconditionally: a scan that just ended may still be recording its progress.
     CO_TRY(co_await context_.metadata.put_config(swept_name(drive, group), {}));
   }
   co_return Unit{};

@@ -16,9 +16,9 @@ namespace firn::objects {
 /// uploads, and on drives that were out when extents were freed. Only an unreferenced extent of a closed lease is an
 /// orphan, so even the slowest upload is safe.
 ///
-/// Each drive is walked in extent order from the lease where its last finished walk ended, up to the first lease that
-/// is still open: once at the start, and again when leases were closed since. A drive that missed removals, or was
-/// replaced, is walked whole. Each metadata group has leases of its own, and so walks of its own.
+/// Each drive is scanned in extent order, from the end of its last complete scan to the first open lease: at startup,
+/// and again after leases are closed. A drive that missed removals or was replaced is scanned in full. Each metadata
+/// group has its own leases and scans.
 ///
 /// While a node is down, its leases stay open, and sweeps continue above them without recording progress. This cannot
 /// harm its writes: the metadata reports every extent of an open lease as needed, and a closed lease never reopens. No

@@ -46,15 +46,15 @@ class Reclaimer {
 
   /// A metadata group's free queue, whose entries count up.
   struct Queue {
-    std::uint64_t aged = 0;  ///< Entries up to this one have been there for the grace period.
-    std::uint64_t seen = 0;  ///< The last one there was at `seen_at`.
+    std::uint64_t aged = 0;  ///< Entries up to this one have been queued for the grace period.
+    std::uint64_t seen = 0;  ///< The last entry at `seen_at`.
     std::optional<std::chrono::steady_clock::time_point> seen_at;
   };
   /// The state of one step's pass over a queue.
   struct Walk {
     metadata::GroupId group;
     std::set<SetId> blocked;   ///< Sets with a drive that is in but fails to delete, or went out recently.
-    std::uint64_t after = 0;   ///< The last entry that was dealt with: it is gone, or held up.
+    std::uint64_t after = 0;   ///< The last entry handled, whether dropped or blocked.
     bool looks_young = false;  ///< The last listing ended at an entry with a future timestamp.
     bool warned = false;
   };
@@ -75,7 +75,7 @@ class Reclaimer {
   /// Whether another batch may find something.
   Task<bool> reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk);
   Due find_due(const std::vector<metadata::FreedExtent>& freed, const Queue& queue, Walk& walk) const;
-  /// The entries that no drive has any more.
+  /// Returns the entries that were removed from all drives.
   Task<std::vector<std::uint64_t>> remove(Due due, Walk& walk);
   void block_those_without_a_drive(const volume::ClusterMap& map, Walk& walk);
   bool is_long(const Absence& absence) const;

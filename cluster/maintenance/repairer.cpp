@@ -104,7 +104,7 @@ Task<bool> Repairer::record_reports() {
 unsigned Repairer::turn_of(unsigned parity, erasure::ShardMask missing, erasure::ShardMask out) {
   const auto lost = static_cast<unsigned>(std::popcount(missing | out));
   if (lost <= parity) return parity - lost;
-  return out == 0 ? 0 : kLastTurn;  // All may be there, if not where it should.
+  return out == 0 ? 0 : kLastTurn;  // All shards may exist, though on other drives.
 }
 
 Task<bool> Repairer::repair_degraded() {
@@ -214,7 +214,7 @@ SetEpoch Repairer::epoch_of(SetId id) const {
   return set ? set->epoch : SetEpoch{};
 }
 
-/// Extents that lost their last holder leave the list.
+/// Extents that lost their last reference leave the list.
 Task<bool> Repairer::still_degraded(ExtentId extent) {
   const ExtentId before{extent.lease, extent.counter - 1};  // Counters begin at 1.
   CO_TRY_LET(const auto next, co_await context_.metadata.list_degraded(before, 1));

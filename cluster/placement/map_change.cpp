@@ -263,7 +263,7 @@ void MapChange::give_places_back() {
 }
 
 void MapChange::settle_open_sets() {
-  if (room_for_stopgaps() == 0) serving_.clear();  // There will be no others.
+  if (room_for_stopgaps() == 0) serving_.clear();  // No further sets can be created.
   std::set<DriveIndex> closing;
   for (const auto& drive : map_.drives) {
     if (drive.closing) closing.insert(drive.index);

@@ -17,7 +17,7 @@ struct Draft {
   std::vector<std::size_t> takes;  // The drive that receives new records.
   std::vector<std::size_t> keeps;  // Another drive that may hold older ones.
   std::vector<std::size_t> homeless;
-  std::size_t turned = 0;  // Moves under way that turn round.
+  std::size_t turned = 0;  // Unfinished moves that are reversed.
 };
 
 class Reuse {
@@ -128,7 +128,7 @@ class Reuse {
                std::max(parity, spread_.zones[zone].most);
   }
 
-  /// Finds drives that stand in. False where one is missing.
+  /// Finds substitute drives. False if a shard has none.
   bool house(Draft& draft) const {
     for (const std::size_t shard : draft.homeless) {
       const auto order = [&](std::size_t drive) {

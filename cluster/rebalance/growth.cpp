@@ -11,7 +11,7 @@
 namespace firn::server {
 namespace {
 
-/// Moves that a drive gives to, or takes part in, at once: enough for one walk over it to serve several.
+/// Concurrent moves per drive, as source or target. Enough for one scan to serve several.
 constexpr std::size_t kMovesPerDrive = 4;
 /// Far more than begin at once, far fewer than a plan for thousands of drives would have.
 constexpr std::size_t kPlanned = 256;
@@ -163,7 +163,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
   step.give_up = stuck_moves(map, held);
   starter.add(plan(map, busy, closed), step);
   if (!busy.empty() || !step.begin.empty() || !step.give_up.empty()) return step;
-  // A machine that has just become a node waits for the others: sets on it alone would all have to move.
+  // A newly converted node waits for the others: sets placed only on it would all have to move.
   if (!domains_suffice(nodes_that_stay(map, {}), shape_of(map))) return step;
   const auto staying = static_cast<std::size_t>(
       std::ranges::count_if(map.drives, [](const auto& drive) { return !drive.leaving && !drive.out; }));

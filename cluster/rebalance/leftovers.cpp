@@ -14,7 +14,7 @@ namespace firn::server {
 namespace {
 
 constexpr std::size_t kLeftoverPage = 1'000;
-/// Between walks over a drive that holds shards which may yet be needed; longer ones are a tenth of the time.
+/// The pause between scans of a drive whose leftovers may still be needed. Long scans get a tenth of the time.
 constexpr std::chrono::minutes kKeptPause{5};
 constexpr int kKeptPauseShare = 10;
 

@@ -20,7 +20,7 @@ constexpr std::size_t kLossPage = 1'000;
 /// Between two studies; longer ones are a tenth of the time.
 constexpr std::chrono::seconds kPauseMin{10};
 constexpr int kPauseShare = 10;
-/// Where there is no room: it may take people to make some.
+/// The pause if there is no space, which may need an operator.
 constexpr std::chrono::minutes kRoomPause{5};
 
 /// Counts the unreadable shards of an extent whose `missing` shards are recorded as missing.

@@ -49,7 +49,7 @@ inline constexpr std::chrono::seconds kSweepInterval{1};
 /// still gets its own HTTP status.
 inline constexpr std::chrono::seconds kSilenceMax{15};
 
-/// A client that takes a large body as fast as it is produced lets the thread's other sessions go on after so much.
+/// A session that sends a large body to a fast client yields to the thread's other sessions after this many bytes.
 inline constexpr std::uint64_t kTurnBytes = 4 * 1024 * 1024;
 /// A session that receives a chunked body yields after this much framing: 750 signatures, or a few milliseconds. With
 /// 64 KiB chunks that is once per 48 MiB.

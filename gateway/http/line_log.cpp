@@ -132,7 +132,7 @@ void LineLog::replace_file() {
 }
 
 void LineLog::run() {
-  // Standard output may be a pipe whose reader has gone: an error to report, no reason to die.
+  // Standard output may be a broken pipe. Report that as an error instead of dying.
   sigset_t broken_pipe;
   sigemptyset(&broken_pipe);
   sigaddset(&broken_pipe, SIGPIPE);

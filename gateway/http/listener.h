@@ -41,7 +41,7 @@ class Listener {
   /// Before `start`: all listeners of the port. None may be destroyed until all have stopped.
   void balance_with(std::vector<Listener*> all) { all_ = std::move(all); }
   void start();
-  /// Accepts no more, lets requests under way finish for `grace`, then cuts them; returns when all sessions have ended.
+  /// Stops accepting, gives running requests `grace` to finish, then closes them. Returns when all sessions have ended.
   boost::asio::awaitable<void> stop(std::chrono::milliseconds grace);
   /// Closes sessions that are past their deadline. Called by the timer, and by tests with their own clock.
   void sweep();

@@ -102,7 +102,7 @@ const Fields& MessageHead::no_fields() {
 
 Result<> MessageHead::parse(std::string_view head) {
   parser_.emplace();
-  parser_->skip(true);  // The body is ours to read.
+  parser_->skip(true);  // The parser does not read the body.
   parser_->header_limit(static_cast<std::uint32_t>(limits::kHeadBytesMax));
   boost::beast::error_code failure;
   const std::size_t used = parser_->put(boost::asio::const_buffer(head.data(), head.size()), failure);

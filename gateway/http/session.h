@@ -27,7 +27,7 @@ using SessionHook = boost::intrusive::list_base_hook<boost::intrusive::link_mode
 using SessionList = boost::intrusive::list<Session, boost::intrusive::base_hook<SessionHook>,
                                            boost::intrusive::constant_time_size<false>>;
 
-/// The sessions of one io thread; that thread's alone.
+/// The sessions of one io thread. Only that thread accesses them.
 struct Sessions {
   SessionList busy;     ///< At a signed request: none is ended to make room for a new connection.
   SessionList waiting;  ///< Awaiting a signed request, oldest first: idle, slow or unauthenticated clients.

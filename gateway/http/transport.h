@@ -46,7 +46,7 @@ class Transport {
   /// Waits for data and reads it. Never would_block. Always passes through the event loop, so that a fast sender cannot
   /// monopolise the thread.
   virtual boost::asio::awaitable<IoResult> read(ReadInto into) = 0;
-  /// After a write that would block: waits until it may not. False when the connection is gone.
+  /// Waits until a blocked write can proceed. False if the connection is closed.
   virtual boost::asio::awaitable<bool> wait_to_write() = 0;
   /// Shuts down the sending side. Reading continues.
   virtual void end_sending() = 0;

@@ -46,8 +46,8 @@ bool is_region_name(std::string_view name) {
   });
 }
 
-/// The LocationConstraint of a CreateBucket body. Firn is one place whatever its clients call it, and takes signatures
-/// of any region; so any region name is taken and given back, as clients compare it with their own.
+/// The LocationConstraint of a CreateBucket body. Firn has one location and accepts signatures of any region. So any
+/// region name is accepted and returned, since clients compare it with their own.
 Result<std::string> location_constraint(const XmlElement& root) {
   const std::string location(root.child_text("LocationConstraint"));
   if (location.empty() || location == kUsEast1) return std::string();
@@ -178,8 +178,8 @@ Result<> validate_create_bucket(const Request& request) {
   return reject_unsupported_write_headers(request);
 }
 
-// CreateBucket. Made again by its owner: in us-east-1 AWS answers 200 and elsewhere 409, and so do we by the region the
-// gateway goes by. Scripts written for the default region rely on the first, and clients know the second.
+// CreateBucket. If the owner already has the bucket, AWS returns 200 in us-east-1 and 409 elsewhere. Firn does the same
+// by the gateway's region: scripts for the default region rely on the 200, and clients handle the 409.
 Task<Reply> create_bucket(Request& request) {
   CO_TRY_LET(const InitialAccess access, co_await read_initial_access(request));
   CO_TRY_LET(const auto conditions, write_conditions(request));

@@ -53,7 +53,7 @@ Result<objects::Integrity> stated_integrity(const Request& request, ChecksumAlgo
 std::string checksum_text(const metadata::Checksum& checksum, std::size_t part_count);
 /// x-amz-checksum-… and x-amz-checksum-type; nothing for an object without a checksum.
 void add_checksum_headers(Reply& reply, const metadata::Checksum& checksum, std::size_t part_count);
-/// ChecksumCRC32 … of an answer document; with ChecksumType if `with_type`.
+/// Writes ChecksumCRC32 … to a response document, with ChecksumType if `with_type`.
 void write_checksum(XmlWriter& xml, const metadata::Checksum& checksum, std::size_t part_count, bool with_type);
 
 }  // namespace firn::gateway

@@ -205,8 +205,8 @@ Task<bool> is_open_upload(objects::Store& store, BucketId bucket, Uuid id) {
 
 }  // namespace
 
-// CompleteMultipartUpload. Tags, sizes and the order of parts are checked in apply, against the parts as they are then.
-// A replay of a complete that succeeded answers the same again.
+// CompleteMultipartUpload. Apply checks the ETags, sizes and order against the current parts. A retry of a successful
+// completion gets the same response.
 Task<Reply> complete_multipart_upload(Request& request) {
   metadata::CompleteUpload complete{.key = request.key, .cause = cause_of(request)};
   CO_TRY_LET(complete.upload, upload_id(request));

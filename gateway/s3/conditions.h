@@ -51,7 +51,7 @@ bool names_etag(std::string_view header, std::string_view etag);
 /// A tag without its quotes.
 std::string_view unquoted(std::string_view etag);
 
-/// The header an Errc::precondition_failed is about, for the answer's Condition element.
+/// The header that caused an Errc::precondition_failed, for the response's Condition element.
 std::string_view failed_condition(const Error& failure, const Request& request);
 
 }  // namespace firn::gateway

@@ -210,7 +210,7 @@ Error delete_failure(const Request& request, const metadata::Deleted& result) {
 
 }  // namespace
 
-// DeleteObjects. The document is taken only with a digest: a flipped bit would delete something else.
+// DeleteObjects. The document requires a digest: a flipped bit would delete another key.
 Task<Reply> delete_objects(Request& request) {
   CO_TRY(reject_conditions(request));  // Each object has its own, in the document.
   CO_TRY_LET(const Document sent, co_await read_document(request, kKeyListBytesMax, true));
@@ -244,7 +244,7 @@ Task<Reply> delete_objects(Request& request) {
   co_return xml_reply(std::move(xml));
 }
 
-// DeleteObject. Without If-Match, removing what is not there succeeds.
+// DeleteObject. Without If-Match, deleting a missing key succeeds.
 Task<Reply> delete_object(Request& request) {
   CO_TRY_LET(const bool is_forced, read_boolean_header(request, kForceHeader));
   if (is_forced && !request.query.has("versionId")) {

@@ -36,7 +36,7 @@ class DocumentMemory {
     std::size_t bytes_ = 0;
   };
 
-  /// Whether so much is used that new documents may soon find none.
+  /// Whether new documents may soon run out of memory.
   bool is_short() const { return used_ > kBytesMax / 2; }
 
  private:

@@ -14,7 +14,7 @@ namespace firn::gateway {
 
 namespace {
 
-/// An answer repeats no more of anything in its request. The longest path that can name an object has 3,137 bytes.
+/// The most that a response echoes of any request value. The longest valid object path has 3,137 bytes.
 constexpr std::size_t kRepeatedBytesMax = 4096;
 /// Keeps the response head within the 4 KiB that nginx buffers by default.
 constexpr std::size_t kDescriptionBytesMax = 512;

@@ -18,7 +18,7 @@ Reply error_reply(const Error& failure, const Request& request);
 
 /// The same, with `elements` instead of the elements derived from the request.
 Reply error_reply(const Error& failure, const Request& request, std::span<const ErrorElement> elements);
-/// The same for an answer of S3's that no Errc stands for.
+/// The same for an S3 error that has no Errc.
 Reply error_reply(const S3ErrorRow& row, const Request& request, std::span<const ErrorElement> elements);
 
 /// The code in a reply that `error_reply` has made. Empty for any other.

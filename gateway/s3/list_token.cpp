@@ -11,7 +11,7 @@ namespace firn::gateway {
 
 namespace {
 
-// Version, checksum of the rest, last name. Version 1; a reader refuses others.
+// Version, checksum of the rest, last name. Readers reject any version but 1.
 constexpr char kListTokenVersion = 1;
 constexpr std::size_t kChecksumBytes = sizeof(std::uint64_t);
 constexpr std::size_t kHeadBytes = 1 + kChecksumBytes;

@@ -59,7 +59,7 @@ void write_next_markers(XmlWriter& xml, const metadata::UploadPage& page, const 
   xml.element("NextUploadIdMarker", id ? to_string(*id) : std::string());
 }
 
-/// An upload-id-marker counts with a key-marker only; one that is no id of ours sorts before all of them.
+/// An upload-id-marker applies only with a key-marker. A malformed one sorts before all ids.
 metadata::UploadQuery query_of(const Request& request, const ListParameters& parameters) {
   metadata::UploadQuery query{
       .prefix = parameters.prefix, .delimiter = parameters.delimiter, .max_uploads = parameters.max_keys};

@@ -112,7 +112,7 @@ void write_parts(XmlWriter& xml, const metadata::Object& object, const PartsPage
 
 }  // namespace
 
-// GetObjectAttributes. ObjectParts exists for objects made of parts alone.
+// GetObjectAttributes. Only multipart objects have ObjectParts.
 Task<Reply> get_object_attributes(Request& request) {
   CO_TRY_LET(const AskedVersion version, asked_version(request));
   CO_TRY_LET(const auto wanted, parse_wanted(request));

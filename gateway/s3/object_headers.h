@@ -27,7 +27,7 @@ std::string_view shown_storage_class(const metadata::Object& object);
 /// Errc::invalid_storage_class unless S3 knows it and can read from it at once; STANDARD becomes empty.
 Result<std::string> parse_storage_class(std::string_view name);
 
-/// ETag, Last-Modified, Content-* and all else HEAD and GET say of an object, except its checksum, tags and encryption.
+/// Adds ETag, Last-Modified, Content-* and the other headers of HEAD and GET, except checksum, tags and encryption.
 void add_object_headers(Reply& reply, const metadata::Object& object);
 /// x-firn-tier and x-amz-restore, if the version is in a tier.
 void add_tier_headers(Reply& reply, const metadata::Object& object);

@@ -87,8 +87,8 @@ inline Scope scope_of(const Request& request) {
   return request.key.empty() ? Scope::bucket : Scope::object;
 }
 
-/// The row that answers this request, by method, scope, sub-resource and header. A request no row names, an unknown
-/// valueless parameter on a write included, gets the row NotImplemented or MethodNotAllowed: never the plain verb.
+/// Selects the request's row by method, scope, sub-resource and header. An unmatched request, including a write with an
+/// unknown valueless parameter, gets NotImplemented or MethodNotAllowed, and never the plain verb's row.
 const Operation& route(Verb method, Scope scope, const Query& query, const Fields& headers);
 
 }  // namespace firn::gateway

@@ -13,7 +13,7 @@ std::span<const Operation> operations();
 bool is_absent(const Operation& operation);
 /// Whether it reads or deletes a setting that no bucket can have. The response is S3's for an unset setting.
 bool is_of_unset_setting(const Operation& operation);
-/// Whether the row's handler does more than that, or answer NotImplemented.
+/// Whether the handler does more than report an unset setting or return NotImplemented.
 bool is_implemented(const Operation& operation);
 
 /// The fallbacks for requests that match no row of the table.

@@ -16,8 +16,8 @@ struct PartRange {
   const metadata::PartInfo* info = nullptr;  ///< Null for an object that was not made of parts.
 };
 
-/// Errc::invalid_argument for what is no part number or together with Range, invalid_part_number when there is no such
-/// part. An object put in one piece has part 1 only.
+/// Errc::invalid_argument for a malformed part number, or one with Range; invalid_part_number if there is no such part.
+/// A single-part object has only part 1.
 Result<PartRange> asked_part(const Request& request, const metadata::Object& object);
 
 }  // namespace firn::gateway

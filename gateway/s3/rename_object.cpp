@@ -16,8 +16,8 @@ namespace firn::gateway {
 
 namespace {
 
-/// A date can't be compared in apply, so it is compared here and what was found is pinned by its entity tag: if the
-/// object changes before the rename is applied, the rename is refused.
+/// Apply cannot compare dates, so they are compared here, and the object is pinned by its ETag. The rename is rejected
+/// if the object changes before it is applied.
 Task<std::string> check_dates(Request& request, BucketId bucket, std::string key, ReadConditions conditions) {
   CO_TRY_LET(const auto found, co_await request.store->find(bucket, key));
   CO_TRY(authorize_source(request, request.bucket, key, found.object));

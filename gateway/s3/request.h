@@ -55,8 +55,7 @@ class Query {
   std::vector<Parameter> parameters_;
 };
 
-/// A request's payload as the client meant it: transfer coding, aws-chunked framing and signatures taken off and
-/// checked.
+/// A request's decoded payload, with transfer coding and aws-chunked framing removed and signatures checked.
 ///
 /// Threads: the session's coroutine. Memory: none but the session's read buffer.
 class RequestBody {
@@ -91,14 +90,14 @@ struct Request {
   RequestBody* body = nullptr;      ///< Outlives the request.
   Identity identity;
   std::string request_id;    ///< 16 upper-case hexadecimal digits.
-  std::string_view host_id;  ///< x-amz-id-2: the same for every answer of this process.
-  std::string host;          ///< As the client named us, for Location.
+  std::string_view host_id;  ///< x-amz-id-2: the same in every response of this process.
+  std::string host;          ///< The host that the client addressed, for Location.
   bool tls = false;
   /// The client reached us or a trusted proxy by TLS, or the operator allows SSE-C without.
   bool may_send_keys = false;
   bool has_well_known_root = false;
   identity::Directory* directory = nullptr;  ///< Null in a gateway that knows only the root credential.
-  std::string_view region;                   ///< Ours, as configured.
+  std::string_view region;                   ///< The configured region.
   std::string_view default_cors;             ///< The stored rules for buckets that have none. Empty: none.
   UnixMs received_ms = 0;
   objects::Store* store = nullptr;
@@ -130,13 +129,13 @@ class ReplyBody {
   virtual Task<ByteView> next() = 0;
 };
 
-/// An answer. The session adds Date, Server, x-amz-request-id, x-amz-id-2, Content-Length and Connection.
+/// A response. The session adds Date, Server, x-amz-request-id, x-amz-id-2, Content-Length and Connection.
 struct Reply {
   unsigned status = 200;
   std::vector<std::pair<std::string, std::string>> headers;
   std::string content;  ///< Sent when `stream` is null. For HEAD: leave empty and set `head_length`.
   std::unique_ptr<ReplyBody> stream;
-  std::optional<std::uint64_t> head_length;      ///< Content-Length of a HEAD answer.
+  std::optional<std::uint64_t> head_length;      ///< Content-Length of a HEAD response.
   std::shared_ptr<const void> reservation = {};  ///< Accounts for the memory of `content`.
   void add(std::string name, std::string value) { headers.emplace_back(std::move(name), std::move(value)); }
 };

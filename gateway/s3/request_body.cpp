@@ -28,7 +28,7 @@ Result<> check_document(const objects::Integrity& integrity, objects::BodySource
   return Unit{};
 }
 
-/// A document has so much room at first, and twice as much each time it is full.
+/// A document's initial buffer size, which doubles as needed.
 constexpr std::size_t kFirstRoomBytes = 16 * 1024;
 
 /// Enlarges the `room` of a document of `length` bytes, as far as all of them may have it.

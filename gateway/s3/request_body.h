@@ -18,9 +18,9 @@ struct Document {
 /// Reads a body to its end, without checking any digest header. Errc::max_message_length_exceeded, slow_down.
 Task<Document> read_whole_body(RequestBody& body, DocumentMemory& memory, std::size_t bytes_max);
 
-/// A small document the handler needs whole, with Content-MD5 and checksums compared. It may be chunked.
-/// Errc::max_message_length_exceeded, bad_digest, and slow_down when others take all the memory that documents may.
-/// `digest_required`: S3 refuses these without one (Errc::invalid_request).
+/// Reads an entire small document, which may be chunked, and verifies Content-MD5 and checksums.
+/// Errc::max_message_length_exceeded; bad_digest; slow_down if document memory is exhausted; invalid_request if
+/// `digest_required` and there is no digest.
 Task<Document> read_document(Request& request, std::size_t bytes_max, bool digest_required = false);
 
 /// The same where x-amz-checksum-* speak of something else than the document: CompleteMultipartUpload.

@@ -8,7 +8,7 @@
 
 namespace firn::gateway {
 
-/// S3's answer to a failure.
+/// S3's error response for an Errc.
 struct S3ErrorRow {
   Errc errc;
   unsigned status;

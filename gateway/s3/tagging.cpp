@@ -22,7 +22,7 @@ std::size_t characters(std::string_view utf8) {
       std::count_if(utf8.begin(), utf8.end(), [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
 }
 
-/// Letters, digits and spaces of any script, and + - = . _ : / @; of ASCII, anything else is refused.
+/// Allows letters, digits and spaces of any script, and + - = . _ : / @. Other ASCII characters are rejected.
 bool is_tag_text(std::string_view text) {
   constexpr std::string_view kMarks = "+-=._:/@ ";
   return objects::is_utf8(text) && std::all_of(text.begin(), text.end(), [&](char c) {

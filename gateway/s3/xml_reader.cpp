@@ -60,8 +60,8 @@ Result<> check_references(std::string_view text) {
   return Unit{};
 }
 
-/// A text may come in pieces, around comments and as CDATA: joined, so that no reader takes the first for all of it.
-/// There may be a million pieces, so each is copied once.
+/// Joins text that is split by comments or CDATA, so that no reader sees only the first piece. There may be a million
+/// pieces, so each is copied once.
 class TextJoiner final : public pugi::xml_tree_walker {
  public:
   bool for_each(pugi::xml_node& node) override {
@@ -84,13 +84,13 @@ class TextJoiner final : public pugi::xml_tree_walker {
   }
 };
 
-/// Where what begins at `at` and may hold anything ends, or nothing when a tag or text begins there.
+/// The end of the opaque section, such as a comment or CDATA, that starts at `at`. Nothing for a tag or text.
 std::optional<std::size_t> end_of_opaque(std::string_view text, std::size_t at) {
   constexpr std::pair<std::string_view, std::string_view> kOpaque[] = {
       {"<!--", "-->"}, {"<![CDATA[", "]]>"}, {"<?", "?>"}};
   for (const auto& [begin, end] : kOpaque) {
     if (!text.substr(at).starts_with(begin)) continue;
-    const auto found = text.find(end, at + begin.size());  // "<!-->" is the beginning of a comment alone.
+    const auto found = text.find(end, at + begin.size());  // "<!-->" only opens a comment.
     return found == std::string_view::npos ? text.size() : found + end.size();
   }
   return std::nullopt;

@@ -18,7 +18,7 @@ void append_xml_escaped(std::string& out, std::string_view text);
 /// whatever the client sent, and need not be exact.
 std::string legible_in_xml(std::string_view text);
 
-/// Writes one S3 answer. Tags are string literals of ours; text is escaped.
+/// Writes one S3 response. Tags must be string literals. Text is escaped.
 class XmlWriter {
  public:
   /// Starts the document with its root element; S3's name space unless `xmlns` is empty.

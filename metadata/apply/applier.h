@@ -44,7 +44,7 @@ class Applier {
   /// receives the writes, including the progress row. An error, unlike a rejection in the outcome, means that the state
   /// is unreadable or the command unknown. No further entry may then be applied.
   Result<Outcome> apply(std::uint64_t index, const LogEntry& entry, Transaction& changes);
-  /// A command alone.
+  /// Applies a bare command.
   Result<Outcome> apply(std::uint64_t index, std::string_view command, Transaction& changes) {
     return apply(index, LogEntry{.command = command}, changes);
   }

@@ -33,7 +33,7 @@ Result<std::uint32_t> missing_today(const Context& context, const NewExtent& ext
   return missing;
 }
 
-/// Whether the extent is a new one; then it is registered. False when it has a holder already: a commit tried twice.
+/// Registers a new extent and returns true. False if it is already referenced, as in a retried commit.
 Result<bool> register_extent(Context& context, const NewExtent& extent) {
   if (extent.extent.lease.value == 0 || extent.extent_bytes == 0)
     return invalid_body("extent has no lease or no length");

@@ -122,7 +122,7 @@ Answer apply(Context& context, RegisterGateway&& gateway) {
 
 Answer apply(Context& context, RotateLease&& rotate) {
   TRY_LET(const std::vector<LeaseId> open, leases_of(context, rotate.gateway));
-  // A gateway whose next incarnation has registered holds nothing any more, and gets nothing.
+  // A gateway whose next incarnation has registered has no leases, and gets none.
   if (open.empty()) return error(Errc::stale_lease, "gateway " + to_string(rotate.gateway) + " holds no lease");
   std::size_t left = open.size();
   if (rotate.closing.value != 0) {
@@ -146,7 +146,7 @@ Answer apply(Context& context, PutClusterMap&& put) {
   }
   for (const SetRecord& set : put.map.sets) TRY(check_set(before, put.map, set));
   for (const SetRecord& old : before.sets) {
-    // Slices name sets for ever.
+    // Slices reference sets permanently.
     const SetRecord* const set = find(put.map, old.id);
     if (set == nullptr) return error(Errc::invalid_argument, "the new map omits an existing set");
     const bool same_coding = set->data_shards == old.data_shards && set->parity_shards == old.parity_shards;

@@ -198,7 +198,7 @@ Answer apply(Context& context, CompleteUpload&& complete) {
   TRY_LET(Object object, assemble(context, complete, *upload, named));
   TRY(check_conditions(complete.conditions, current ? &*current : nullptr));
 
-  // The object holds the extents before the parts let go of them.
+  // The object references the extents before the parts release them.
   TRY(writer.add(complete.key, object, std::move(current),
                  {.kind = Change::Kind::upload_completed, .cause = std::move(complete.cause)}));
   TRY(drop_upload(context, complete.bucket, *upload, static_cast<std::uint32_t>(parts.size()) + 1));

@@ -13,13 +13,13 @@ struct Holder {
   VersionOrder order;
 };
 
-/// Checks a body of `size_bytes` against leases, epochs and holders, stores an inline one, registers its new extents,
-/// and gives its slices, which the caller must then hold. Errc::stale_lease, stale_epoch, source_changed,
+/// Checks a body of `size_bytes` against leases, epochs and references, stores it if inline, and registers its new
+/// extents. The caller must `hold` the returned slices. Errc::stale_lease, stale_epoch, source_changed,
 /// invalid_argument.
 Result<std::vector<Slice>> take_body(Context& context, BodyRef&& body, std::uint64_t size_bytes);
 
-/// Adds `holder` to every extent of `slices`. Done before anything is released: an extent must not lose its last holder
-/// in between.
+/// Adds the reference `holder` to every extent of `slices`. Call before any release, so that no extent is briefly
+/// unreferenced.
 Result<> hold(Context& context, const Holder& holder, const std::vector<Slice>& slices);
 
 /// Drops the reference `holder` from every extent of `slices`. An unreferenced extent enters the free queue, and an

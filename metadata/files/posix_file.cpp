@@ -130,7 +130,7 @@ Result<std::size_t> PosixFile::Descriptor::read_some(std::uint64_t offset_bytes,
         ::pread(fd, bytes.data() + done, bytes.size() - done, static_cast<off_t>(offset_bytes + done));
     if (count < 0) {
       if (errno == EINTR) continue;
-      // Past the page cache a read can't go on within a page: the file ended there, and has grown since.
+      // A direct read cannot resume within a page. The file ended there, and has grown since.
       if (errno == EINVAL && done % kPageBytes != 0) break;
       return failure("read");
     }
@@ -168,7 +168,7 @@ Result<> PosixFile::read_all(std::uint64_t offset_bytes, MutableBytes bytes) con
 
 Result<> PosixFile::Descriptor::sync_data() const {
   if (::fdatasync(fd) != 0) return failure("fdatasync");
-  // A drive's folder that was removed under us takes writes for ever, and keeps none of them.
+  // A file in a deleted directory keeps accepting writes, which are all lost.
   struct stat status{};
   if (::fstat(fd, &status) != 0) return failure("stat");
   return status.st_nlink != 0 ? Result<>() : error(Errc::io_error, path + " was removed");

@@ -34,7 +34,7 @@ class PosixFile {
   Result<std::size_t> read_cached(std::uint64_t offset_bytes, MutableBytes bytes) const;
   /// Errc::corrupt when the file is too short.
   Result<> read_all(std::uint64_t offset_bytes, MutableBytes bytes) const;
-  /// Also fails when the file has no name any more.
+  /// Also fails if the file was unlinked.
   Result<> sync_data();
   Result<> sync();
   Result<> truncate(std::uint64_t bytes);

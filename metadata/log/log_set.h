@@ -77,8 +77,8 @@ class LogSet {
   /// Between starts: records LogSetRecord::forcing.
   Result<> note_forcing(bool forcing);
 
-  /// Takes a drive out, when it failed or went. Errc::durability_unavailable when too few are left: then nothing may be
-  /// acknowledged any more.
+  /// Removes a failed or missing drive. Errc::durability_unavailable if too few remain, after which nothing may be
+  /// acknowledged.
   Result<> drop(DriveIndex drive, const Error& why);
   /// Makes a living drive, which must hold log and state, a member.
   Result<> add(DriveIndex drive);
@@ -91,7 +91,7 @@ class LogSet {
 
   LogSetRecord record() const;
   std::vector<Drive> living() const;
-  /// The members that live.
+  /// The live members.
   std::vector<Drive> present_members() const;
   /// Changes with every record.
   std::uint64_t number() const { return number_.load(std::memory_order_acquire); }

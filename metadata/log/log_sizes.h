@@ -5,8 +5,7 @@
 
 namespace firn::metadata {
 
-/// How many bytes the entries of a log have, from any one on. Known for some 64 KiB at a time, which are taken for
-/// evenly spread.
+/// Tracks the size of any suffix of a log. Sizes are recorded about every 64 KiB, and interpolated in between.
 ///
 /// Threads: one at a time.
 class LogSizes {
@@ -15,7 +14,7 @@ class LogSizes {
   void begin(std::uint64_t before, std::uint64_t last, std::uint64_t bytes);
   /// Counts new entries up to `last`.
   void add(std::uint64_t last, std::uint64_t bytes);
-  /// Entries before `first` have gone.
+  /// Drops the entries before `first`.
   void cut_before(std::uint64_t first);
 
   std::uint64_t last() const { return marks_.back().index; }

@@ -25,9 +25,9 @@ inline std::filesystem::path raft_path(const std::filesystem::path& drive) { ret
 
 /// The log of a cluster, agreed on by Raft: this node's part, kept on drives of its log set (decision 0006).
 ///
-/// Threads: Raft's threads call the events and the sink; see firn_raft.h. Durability: an entry passed to the sink is
-/// synced on all log drives of a majority of voters, and of this node. Memory: pending proposals, up to
-/// `queue_count_max` and `queue_bytes_max`.
+/// Threads: Raft's threads call the events and the sink; see firn_raft.h.
+/// Durability: an entry passed to the sink is synced on all log drives of a majority of voters, and of this node.
+/// Memory: pending proposals, up to `queue_count_max` and `queue_bytes_max`.
 class RaftLog final : public DriveLog {
  public:
   using Clock = std::chrono::steady_clock;
@@ -74,7 +74,7 @@ class RaftLog final : public DriveLog {
   /// log. Then appends the epoch bump `leap` (apply/leap.h), if not empty, because the lost members may have been
   /// further ahead. A new recovery generation begins at `now`, which excludes the lost members if they restart.
   Result<> stand_alone(UnixMs now, std::string_view leap);
-  /// Before `start`: where the state stands, and the number of this start of the process.
+  /// Before `start`: sets the applied index, and the number of this process start.
   void set_start(std::uint64_t applied, std::uint64_t start);
 
   void start(Sink sink) override;

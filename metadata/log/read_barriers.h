@@ -46,7 +46,7 @@ class ReadBarriers {
   const Ask ask_;
   const std::chrono::milliseconds patience_, ask_again_;
   std::mutex mutex_;
-  std::vector<Waiting> next_;                       ///< Came after the request under way.
+  std::vector<Waiting> next_;                       ///< Arrived after the request in flight.
   std::vector<Waiting> asked_;                      ///< Readers that await its response.
   std::multimap<std::uint64_t, Waiting> answered_;  ///< Wait for apply, by index.
   std::uint64_t request_ = 0;

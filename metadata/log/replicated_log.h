@@ -26,7 +26,7 @@ class Proposal {
 struct CommittedEntry {
   std::uint64_t index = 0;
   std::unique_ptr<Proposal> proposal;  ///< Null if no local proposer waits for it.
-  std::string command;                 ///< Where there is no proposal.
+  std::string command;                 ///< Set if there is no proposal.
   LogEntry::Kind kind = LogEntry::Kind::command;
   Origin origin;
 
@@ -62,7 +62,7 @@ class ReplicatedLog {
     std::uint64_t retained_bytes = 0;  ///< In files that can't be used again yet.
     std::size_t waiting = 0;           ///< Proposals not written yet.
     bool wants_file = false;           ///< The file in use is half full and no other is at hand.
-    bool failed = false;               ///< Nothing is taken any more until a restart.
+    bool failed = false;               ///< No proposal is accepted until a restart.
     bool flush_frees_space = true;     ///< False while all retained entries are in the file in use.
   };
   virtual Status status() const = 0;

@@ -185,8 +185,7 @@ void SingleNodeLog::commit(std::vector<std::unique_ptr<Proposal>> proposals) {
   sink_(std::move(committed));
 }
 
-/// Writes and syncs one batch. Errc::ambiguous when that failed after it began, and then the log takes nothing any
-/// more.
+/// Writes and syncs one batch. Errc::ambiguous if it fails partway, after which the log accepts nothing.
 Result<> SingleNodeLog::write(const std::vector<std::string_view>& entries) {
   forget_lost_members();
   TRY(check_usable());
@@ -249,7 +248,7 @@ Result<> SingleNodeLog::check_usable() const {
   return {};
 }
 
-/// Others may have taken a drive out of the set meanwhile: it is not written to any more.
+/// Stops writing to drives that other threads have removed from the set.
 void SingleNodeLog::forget_lost_members() {
   if (set_number_ == set_.number()) return;
   const LogSetRecord record = set_.record();

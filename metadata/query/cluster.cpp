@@ -128,7 +128,7 @@ Result<std::vector<bool>> needed(const Reader& state, const std::vector<ExtentId
   answer.reserve(extents.size());
   std::string ignored;
   for (const ExtentId& extent : extents) {
-    // A lease that was never granted is not ours to judge.
+    // An extent of a lease that was never granted counts as needed.
     bool wanted = extent.lease.value >= progress.next_lease;
     if (!wanted) {
       TRY_LET(wanted, state.get(Family::config, keys::lease(extent.lease), ignored));

@@ -11,8 +11,8 @@ namespace firn::metadata::query {
 /// after `prefix`. Empty if the key is listed individually.
 std::string common_prefix(std::string_view key, std::string_view prefix, std::string_view delimiter);
 
-/// Moves a cursor behind every row that begins with a prefix: by steps where prefixes have few rows, by a seek where
-/// the one before had many. The cursor must stand on such a row.
+/// Moves a cursor past all rows with a prefix: by stepping, or by a seek if the previous prefix had many rows. The
+/// cursor must be on such a row.
 class PrefixSkipper {
  public:
   void skip(Cursor& cursor, std::string_view prefix);

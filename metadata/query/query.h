@@ -35,7 +35,7 @@ Result<std::vector<BucketId>> deleted_buckets(const Reader& state);
 Result<MapRecord> cluster_map(const Reader& state);
 Result<std::string> find_config(const Reader& state, std::string_view name);
 Result<std::vector<FreedExtent>> list_freed(const Reader& state, std::uint64_t after, std::size_t limit);
-/// Needs a snapshot: an extent moves between holders and the freed queue in one command.
+/// Needs a snapshot: one command moves an extent from the references to the free queue.
 Result<std::vector<bool>> needed(const Reader& state, const std::vector<ExtentId>& extents);
 Result<std::vector<DegradedExtent>> list_degraded(const Reader& state, ExtentId after, std::size_t limit);
 struct ExtentsQuery {

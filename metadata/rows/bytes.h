@@ -22,7 +22,7 @@ void append_little(std::string& out, T value) {
   out.append(reinterpret_cast<const char*>(&value), sizeof value);
 }
 
-/// Takes numbers and byte runs off the front of a key or value. After the first that is not there, all fail.
+/// Reads numbers and byte runs from the front of a key or value. After one short read, all reads fail.
 class ByteReader {
  public:
   explicit ByteReader(std::string_view bytes) : bytes_(bytes) {}

@@ -10,7 +10,7 @@
 
 namespace firn::metadata {
 
-/// Where the state stands. Written with every command, so a flushed state knows which entries it covers.
+/// The state's position in the log. Written with every command, so a flushed state records which entries it covers.
 struct Progress {
   std::uint64_t applied_index = 0;
   UnixMs time_ms = 0;

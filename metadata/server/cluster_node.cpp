@@ -230,7 +230,7 @@ void ClusterNode::stop() {
   LocalNode::stop();
 }
 
-/// Another voter takes over in milliseconds; left alone, the others would find out by the silence.
+/// A transfer takes milliseconds. Without it, the others would wait for an election timeout.
 void ClusterNode::hand_over() {
   const std::uint64_t to = closest_voter();
   if (!is_leader() || to == 0) return;

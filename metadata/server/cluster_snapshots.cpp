@@ -73,7 +73,8 @@ void ClusterNode::let_snapshot_go() {
   wake_.notify_all();
 }
 
-/// At the stop, while there is a state. Raft ticks on, and may have left one to the worker that came too late for it.
+/// Called at a stop, while the state is open. Raft keeps ticking, and may have queued a snapshot that the worker never
+/// handled.
 void ClusterNode::drop_snapshots() {
   std::shared_ptr<StateSnapshot> offered;
   std::deque<std::function<void()>> undone;

@@ -309,7 +309,8 @@ Task<BucketUsage> LocalClient::usage(BucketId bucket) {
 Task<FoundObject> LocalClient::find_object_after(ReadToken token, BucketId bucket, std::string_view key,
                                                  bool with_bodies) {
   const auto find = [this, bucket, key, with_bodies](const Reader& state) {
-    const std::uint64_t next_freed = parts_.replica.next_freed();  // Before the record, whose extents have a holder.
+    // Read before the record, whose extents are still referenced.
+    const std::uint64_t next_freed = parts_.replica.next_freed();
     Result<FoundObject> found = query::find_object(state, bucket, key, with_bodies);
     if (found) found->next_freed = next_freed;
     return found;

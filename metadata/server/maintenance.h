@@ -50,7 +50,7 @@ class Maintenance {
   void look_for_members() { note(members_wanted_); }
   void drive_failed(DriveIndex drive);
   void drive_returned(LogSet::Drive drive);
-  /// Whether it is gone from the log set. While no other has log and state, it can't go.
+  /// Returns whether the drive has left the log set. It cannot while no other drive has log and state.
   bool retire_drive(DriveIndex drive);
 
   std::uint64_t persisted_index() const { return persisted_index_.load(std::memory_order_acquire); }

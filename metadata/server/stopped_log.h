@@ -10,7 +10,7 @@
 
 namespace firn::metadata {
 
-/// The log of a cluster's node that does not run, and can't begin to while this lives.
+/// The log of a stopped cluster node. Its locks keep the node from starting.
 struct StoppedLog {
   std::vector<PosixFile> locks;
   std::unique_ptr<LogSet> set;

@@ -20,9 +20,9 @@ MirrorWriter::~MirrorWriter() {
   mirror_.writers_.erase(this);
 }
 
-/// Calls `work`, which must own all that it touches, on each member's file at once, then `done`, with no join between:
-/// a drive that joined there would miss the bytes of this append. A member that fails leaves, with the drive; the last
-/// error is the caller's when none is left.
+/// Calls `work` on all members' files concurrently, then `done`. `work` must own everything that it uses. No drive may
+/// join in between, or it would miss this append. A failed member is dropped with its drive. If none is left, returns
+/// the last error.
 template <class Work, class Done>
 Result<> MirrorWriter::on_parts(Work work, Done done) {
   std::vector<std::pair<StateMirror::Member, Error>> failed;

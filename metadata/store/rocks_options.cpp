@@ -74,7 +74,7 @@ class Xxh3GeneratorFactory final : public rocksdb::FileChecksumGenFactory {
   const char* Name() const override { return "firn.xxh3.factory"; }
 };
 
-/// RocksDB's own log, of which only warnings are worth a line in ours. It writes no file.
+/// Forwards only RocksDB's warnings to Firn's log. Writes no file.
 class WarningLogger final : public rocksdb::Logger {
  public:
   WarningLogger() : rocksdb::Logger(rocksdb::WARN_LEVEL) {}

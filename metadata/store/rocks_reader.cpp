@@ -164,7 +164,7 @@ void RocksReader::read_ahead(const std::vector<Read>& reads) const {
   std::vector<std::thread> others;
   try {
     while (others.size() + 1 < std::min(reads.size(), kReadsAtOnce)) others.emplace_back(work);
-  } catch (const std::system_error&) {  // There may be no more threads: it takes longer then.
+  } catch (const std::system_error&) {  // Out of threads: continue more slowly.
   }
   work();
   for (std::thread& other : others) other.join();

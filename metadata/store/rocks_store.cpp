@@ -192,7 +192,7 @@ Result<std::vector<RocksStore::LiveFile>> RocksStore::live_files() const {
   if (!status.ok()) return rocks_error(status, "live files");
   std::vector<LiveFile> files;
   for (rocksdb::LiveFileStorageInfo& info : infos) {
-    if (info.file_type == rocksdb::kWalFile) continue;  // Empty: our log stands for it.
+    if (info.file_type == rocksdb::kWalFile) continue;  // Empty: the metadata log replaces it.
     const bool checksummed = info.file_type == rocksdb::kTableFile || info.file_type == rocksdb::kBlobFile;
     files.push_back({.name = std::move(info.relative_filename),
                      .bytes = info.size,

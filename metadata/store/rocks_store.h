@@ -66,9 +66,10 @@ class RocksReader final : public Reader {
 
 /// The metadata state in RocksDB, one column family for each family of rows.
 ///
-/// Threads: any; `commit` from one thread at a time. Durability: `commit` writes only to memory. A flush atomically
-/// persists all earlier commits in every family, up to `persisted_index`. Memory: `block_cache_bytes` for reads, and
-/// `memtable_bytes` for unflushed writes.
+/// Threads: any; `commit` from one thread at a time.
+/// Durability: `commit` writes only to memory. A flush atomically persists all earlier commits in every family, up to
+/// `persisted_index`.
+/// Memory: `block_cache_bytes` for reads, and `memtable_bytes` for unflushed writes.
 class RocksStore {
  public:
   struct Options {
@@ -154,7 +155,7 @@ class RocksStore {
   std::atomic<std::uint64_t> removals_{0};  ///< Current objects removed since removals last triggered a flush.
 };
 
-/// RocksDB's failure in our words.
+/// Converts a RocksDB status to an Error.
 Error rocks_error(const rocksdb::Status& status, std::string_view doing);
 
 }  // namespace firn::metadata

@@ -28,7 +28,7 @@ class StateFile {
   virtual Result<> write(std::uint64_t offset_bytes, ByteView bytes) = 0;
   virtual Result<> sync() = 0;
   virtual Result<> truncate(std::uint64_t bytes) = 0;
-  /// How much was there.
+  /// Returns the number of bytes read.
   virtual Result<std::size_t> read(std::uint64_t offset_bytes, MutableBytes bytes) const = 0;
   /// All of it, if that needs no drive; Errc::cancelled otherwise.
   virtual Result<std::size_t> read_cached(std::uint64_t offset_bytes, MutableBytes bytes) const = 0;

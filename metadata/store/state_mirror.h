@@ -58,7 +58,7 @@ class StateMirror {
   std::set<std::string> doomed() const;
   void remove_doomed(const std::set<std::string>& names);
 
-  /// The drive is no member any more.
+  /// Removes the drive from the members.
   void drop(DriveIndex drive);
   /// Closes open files on former members, so that their drives can be unmounted.
   void let_go();
@@ -71,13 +71,11 @@ class StateMirror {
   using Sums = std::map<std::string, Sum>;
   /// The size and checksum so far of a file other than a table or blob file. Nothing for files from before this start.
   std::optional<Sum> written(const std::string& name) const;
-  /// Copies all files to `member` while writes go on, and to it too; synced. Tables and blob files that it has in the
-  /// same length are taken for the same if they were read back or end the same; others are copied from a member whose
-  /// copy has its sum. No
-  /// file may be removed meanwhile (RocksStore::hold_deletions). The tables and blob files that were copied, or that
-  /// some member has lost.
-  /// Errc::drive_out: a member that was copied from failed and has left; the join may be tried again.
-  /// Errc::durability_unavailable: the last one did.
+  /// Copies and syncs all files to `member`, which also receives concurrent writes. Skips tables and blob files that
+  /// have the right length and were verified or have the same tail. Others are copied from a member with the right
+  /// checksum. No file may be removed meanwhile (RocksStore::hold_deletions). Returns the tables and blob files that
+  /// were copied, or that some member has lost. Errc::drive_out: a source failed and was dropped, so retry.
+  /// Errc::durability_unavailable: the last source failed.
   Result<std::vector<std::string>> join(const Member& member, const Sums& sums);
   std::vector<Member> members() const;
 
@@ -103,7 +101,7 @@ class StateMirror {
   /// own everything that it uses.
   template <class Work>
   Result<> on_all(Work work);
-  /// Makes each member's call, at once, and again where there was no space.
+  /// Runs the members' calls concurrently, and retries those that ran out of space.
   std::vector<Result<>> call(const std::vector<Member>& members, const std::vector<std::function<Result<>()>>& calls);
   template <class Work>
   auto on_first(Work work) -> decltype(work(std::declval<StateDirectory&>()));
@@ -126,7 +124,7 @@ class StateMirror {
   void end_join(bool joined);
 
   const Events events_;
-  /// Shared by calls that change names, held alone where a join must see them at rest.
+  /// Held shared by calls that change names, and exclusively by a join that needs them stable.
   std::shared_mutex names_;
   std::mutex open_mutex_;            ///< Blocks the final close of any file. Taken after names_, before all others.
   std::set<MirrorReader*> readers_;  ///< Guarded by open_mutex_; so are changes of writers_.
@@ -189,7 +187,7 @@ class MirrorWriter {
 class MirrorReader {
  public:
   ~MirrorReader();
-  /// How much was there.
+  /// Returns the number of bytes read.
   Result<std::size_t> read(std::uint64_t offset_bytes, MutableBytes bytes);
   /// All of it, if that needs no drive; Errc::cancelled otherwise, and no member is blamed for anything.
   Result<std::size_t> read_cached(std::uint64_t offset_bytes, MutableBytes bytes);

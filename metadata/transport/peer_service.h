@@ -32,7 +32,7 @@ class PeerService final : public proto::Peer::CallbackService {
   grpc::ServerWriteReactor<proto::SnapshotPart>* Snapshot(grpc::CallbackServerContext* context,
                                                           const proto::SnapshotRequest* request) override;
 
-  /// No snapshot of the endpoint is read any more.
+  /// Stops all reads of the endpoint's snapshots.
   void end_snapshots();
   void add(OutgoingSnapshot& snapshot);
   void remove(OutgoingSnapshot& snapshot);

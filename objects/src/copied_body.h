@@ -24,8 +24,8 @@ struct SourceRange {
 
 /// Copies a range by rewriting its data. Needed across metadata groups, which cannot share extents; for a source in a
 /// tier or with another kind of encryption; for a copy with too many slices; and for a small part that would pin large
-/// extents. Also computes the checksum `kept`. Errc::source_changed if the source has changed since its lookup. Memory:
-/// one reader and one writer.
+/// extents. Also computes the checksum `kept`. Errc::source_changed if the source has changed since its lookup.
+/// Memory: one reader and one writer.
 Task<StoredBody> write_anew(Store& store, const BodyPlace& place, SourceRange from, ChecksumAlgorithm kept);
 
 /// Whether a copy in one may refer to extents of the other.

@@ -31,7 +31,7 @@ class ExtentIds {
   ExtentIds(metadata::Client& metadata, Uuid gateway, Options options);
 
   Task<> start();
-  /// Gives up one lease that is older than `lease_age_max`, if there is one: to be called again and again.
+  /// Closes at most one lease older than `lease_age_max`. Call it periodically.
   Task<> renew();
   void stop();
   LeaseId current() const;
@@ -68,7 +68,7 @@ class ExtentIds {
     Ticket& operator=(Ticket&&) = delete;
     ~Ticket();
     ExtentId extent() const { return extent_; }
-    /// The extent has its holder. A ticket destroyed before this leaves an abandoned extent.
+    /// The extent is now referenced. A ticket destroyed before this leaves an abandoned extent.
     void committed() { committed_ = true; }
 
    private:

@@ -62,7 +62,7 @@ Task<> Store::renew_leases() {
   Result<> failed;
   for (const auto& ids : extent_ids_) {
     const auto renewed = co_await ids->renew();
-    if (!renewed) failed = renewed;  // A group that has no leader holds up its own leases alone.
+    if (!renewed) failed = renewed;  // A group without a leader delays only its own leases.
   }
   co_return failed;
 }

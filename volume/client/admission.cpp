@@ -56,7 +56,7 @@ Task<Admission::Reservation> Admission::take(std::uint64_t bytes, std::chrono::m
   const std::size_t thread = Runtime::current();
   FIRN_ASSERT(thread < lines_.size());
   Line& line = lines_[thread];
-  struct InLine {  // Leaves the line however the coroutine ends; bytes granted but not taken go back.
+  struct InLine {  // Leaves the queue however the coroutine ends, and releases unclaimed bytes.
     Admission& admission;
     Line& line;
     Waiter waiter;

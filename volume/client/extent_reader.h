@@ -33,7 +33,7 @@ class PieceReader final : public ExtentReader {
   void plan_ahead();
   /// Another node may have written to a set that is not in this node's map yet.
   Task<> wait_for_set(SetId set);
-  /// The piece's bytes are there, read or rebuilt.
+  /// Waits until the piece is read or rebuilt.
   Task<> arrival(Piece& piece);
   /// Reserves read budget for the piece. The first piece is shortened if the budget is exhausted. Nothing if the piece
   /// must wait for earlier ones.

@@ -107,8 +107,7 @@ Task<> StripeWriter::begin_stripe() {
   co_return Unit{};
 }
 
-/// All a stripe can't do without is taken at once: writers that each hold a part and wait for the rest would wait for
-/// ever.
+/// Reserves a stripe's minimum memory at once. Writers that each held a part and waited for the rest would deadlock.
 Task<Admission::Reservation> StripeWriter::stripe_memory(std::uint64_t bytes) {
   if (stripe_ > 0) {
     Admission::Reservation more = core_->admission().try_take(bytes);

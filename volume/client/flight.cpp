@@ -179,7 +179,7 @@ void Flight::start_syncs(erasure::ShardMask shards) {
     if (begun) add(drives_[shard], start_->service(drives_[shard]), shard);
     if (onward) add(onward->drive, onward->service(), shard);
     if (begun || onward) continue;
-    // Nothing was sent: its records were there before, wherever they are read.
+    // Nothing was sent, so sync the existing records on every drive that they are read from.
     const auto sources = start_->sources(set, shard);
     for (const DriveIndex drive : sources) add(drive, start_->service(drive), shard);
     if (sources.empty()) lost_ |= shard_bit(shard);

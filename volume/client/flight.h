@@ -58,8 +58,8 @@ class Flight : public std::enable_shared_from_this<Flight> {
 
   /// Memory of all `records` of a stripe: given back when the last of them is written.
   void hold(Admission::Reservation stripe, std::size_t records);
-  /// While set, the first record given back leaves its memory here: a writer between two chunks
-  /// must not lose the one it lives on.
+  /// While set, the first released record's memory is kept as a spare, so that a writer always has memory for its next
+  /// chunk.
   void keep_spare(bool keep);
   RecordMemory take_spare() { return std::exchange(spare_, {}); }
   /// Keeps up to `bytes` of the memory that records release from now on, so that a writer is not rejected between two

@@ -26,8 +26,8 @@ class ReadHealth {
   void overdue(DriveIndex drive);
   void settled(DriveIndex drive);
 
-  /// Whether reads should rather go to other drives: several are stuck there, or it is far slower than its peers. Never
-  /// so where half of the drives or more are.
+  /// Whether reads should avoid the drive, because several are stuck on it or it is far slower than its peers. False if
+  /// that applies to at least half of the drives.
   bool avoid(DriveIndex drive) const;
   /// Returns true occasionally for a slow drive, so that a probe read can detect its recovery. Do not wait for that
   /// read.

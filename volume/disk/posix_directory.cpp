@@ -21,7 +21,7 @@ namespace {
 constexpr mode_t kFileMode = 0600;
 constexpr mode_t kDirectoryMode = 0700;
 constexpr std::uint64_t kStatBlockBytes = 512;  // The unit of st_blocks on every file system.
-/// Larger than any small file of ours; anything beyond is not one.
+/// Larger than any valid small file.
 constexpr std::size_t kSmallFileBytesMax = 16U << 20;
 /// Zeros written by one call where there is no fallocate: a slow drive must finish well within its timeout.
 constexpr std::uint64_t kFillBytesMax = 16U << 20;

@@ -217,7 +217,7 @@ void Link::check_deadlines(Time now) {
     if (!is_late(call, now)) continue;
     const Error late = unreachable(dial_->node(), kLate);
     if (call.stage_ == Call::Stage::queued) {
-      // Half a frame can't be taken back.
+      // A partly sent frame cannot be withdrawn.
       if (!writer_->withdraw(call)) return disconnect(late);
       call.stage_ = Call::Stage::sent;
     }

@@ -73,7 +73,7 @@ class CallTable {
   std::size_t size_ = 0;
 };
 
-/// A connection to one peer for one io thread, made again whenever it is needed and gone.
+/// One io thread's connection to one peer. Reconnects on demand.
 ///
 /// Threads: the io thread of `io`. Shared by its owner and its own coroutines.
 class Link : public std::enable_shared_from_this<Link> {
@@ -141,7 +141,7 @@ class Link : public std::enable_shared_from_this<Link> {
   Event ticker_ended_;
   std::vector<Call*> waiting_;  ///< Calls that wait for the connection.
   CallTable calls_;
-  Time asked_;  ///< When the first of the calls under way was.
+  Time asked_;  ///< When the first of the pending calls was made.
 };
 
 }  // namespace firn::volume

@@ -27,7 +27,7 @@ class Peer : public std::enable_shared_from_this<Peer> {
   void start();
   void move_to(PeerAddress address);
   PeerStatus status() const;
-  /// Ends its connections, and lets none be made any more.
+  /// Closes its connections, and prevents new ones.
   Task<> stop();
 
   /// Sends `call` over the calling io thread's link.

@@ -29,7 +29,7 @@ Task<bool> has_records(Disk& disk, std::string segments) {
     Buffer page(kPageBytes);
     const auto read = co_await file->read(kFirstRecordOffset, page.span());
     if (read.code() == Errc::request_timeout) co_return read.error();
-    if (!read) continue;  // A segment whose creation was cut short is shorter.
+    if (!read) continue;  // A segment whose creation was interrupted is shorter.
     if (std::any_of(page.view().begin(), page.view().end(), [](std::byte b) { return b != std::byte{0}; }))
       co_return true;
   }

@@ -169,7 +169,7 @@ Task<> LocalDrive::remove(std::vector<ExtentId> extents) {
     const std::lock_guard lock(mutex_);
     if (fence_reason_ || stopping_) co_return refusal();
   }
-  // One named twice would be taken from its segments' live records twice, and a segment with live records recycled.
+  // A duplicate would be subtracted twice from its segments' live records, and a live segment could be recycled.
   std::sort(extents.begin(), extents.end());
   extents.erase(std::unique(extents.begin(), extents.end()), extents.end());
   for (const std::vector<ExtentId>& batch : in_batches(extents)) {

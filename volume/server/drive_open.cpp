@@ -182,7 +182,7 @@ Task<DriveEnd> Opening::last_end() {
 
 /// Before the first append: the next start must scan if this run ends badly.
 Task<> Opening::mark_open() {
-  // Segments that were found to be taken must not be free in the index after a crash.
+  // Segments that were found in use must not be free in the index after a crash.
   auto marked = co_await blocking<Unit>([](DriveParts& parts) { return parts.index->flush(); });
   const std::string mark = make_clean_file(parts_.identity.drive, DriveEnd::open);
   if (marked) marked = co_await parts_.disk->replace_small(path(kCleanFile), mark);
@@ -238,7 +238,7 @@ Task<std::optional<SegmentIdentity>> Opening::latest_life(SegmentId id, std::sha
 
 Task<> Opening::recover(SegmentId id) {
   CO_TRY_LET(auto file, co_await parts_.disk->open(segment_path(parts_.directory, id), Disk::Open::existing));
-  // Waits for direct writes of a killed process that are still on their way, and completes a file cut short.
+  // Waits for the pending direct writes of a killed process, and extends a truncated file.
   CO_TRY(co_await probe_segment(*file, parts_.identity.segment_bytes));
   CO_TRY_LET(const std::optional<SegmentIdentity> taken, co_await latest_life(id, file));
   if (!taken) co_return Unit{};

@@ -129,7 +129,7 @@ Task<std::shared_ptr<OpenSegment>> LocalDrive::write_segment_header(SegmentId id
     const std::lock_guard lock(mutex_);
     range.length = initial_bytes(segments_.size());
   }
-  // Waits for direct writes of a killed process that are still on their way, and completes a file cut short.
+  // Waits for the pending direct writes of a killed process, and extends a truncated file.
   CO_TRY_LET(const std::uint64_t allocated_bytes, co_await allocator_.allocate(*file, range));
   // The header may be ahead of the index: it was prepared and never used.
   SegmentIdentity identity = segment_identity(identity_, id);

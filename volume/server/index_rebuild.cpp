@@ -177,7 +177,7 @@ Task<> IndexRebuild::read_headers() {
     CO_TRY_LET(auto file, co_await parts_.disk->open(segment_path(parts_.directory, id), Disk::Open::existing));
     CO_TRY(co_await probe_segment(*file, parts_.identity.segment_bytes));
     auto header = co_await read_segment_header(file, segment_identity(parts_.identity, id));
-    if (!header && header.code() == Errc::not_found) continue;  // Never taken: free.
+    if (!header && header.code() == Errc::not_found) continue;  // Never used, so free.
     if (header.code() == Errc::io_error && ++unreadable <= kUnreadableHeadersMax) {
       log::warn("{}: segment {} has an unreadable header and is treated as free: {}", parts_.directory, id.value,
                 header.error().detail);

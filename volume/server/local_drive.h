@@ -137,7 +137,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   void prepare_ahead(Lane& lane);  ///< mutex_ held.
   void fill_header(const Append& request, const Reserved& reserved) const;
   Task<> write_record(Lane& lane, Reserved reserved, RecordKey key, ByteView record);
-  /// mutex_ held: fences, or gives the segment up when there is no space.
+  /// Requires mutex_. Fences the drive, or abandons the segment if there is no space.
   Error write_failed(Lane& lane, const Reserved& reserved, const Error& failure);
   void count_written(std::uint64_t record_bytes);  ///< mutex_ held.
   Task<> flush_to(std::uint64_t target);
@@ -185,7 +185,7 @@ class LocalDrive final : public Drive, public std::enable_shared_from_this<Local
   boost::asio::awaitable<void> end_scrub_round();
   std::chrono::milliseconds until_scrub_step();
 
-  // Segments' lives: drive_segments.cpp.
+  // The segment life cycle: drive_segments.cpp.
   void prepare_in_background(Lane& lane);  ///< mutex_ held.
   Task<> prepare_clients();
   Task<> prepare_rewriting();

@@ -90,10 +90,10 @@ constexpr int kFlushesPerMerge = 8;
 constexpr int kFlushesSlow = 40;
 constexpr int kFlushesMax = 64;
 constexpr std::size_t kMergeReadBytes = 1U << 20;
-/// One record in a hundred that is not there costs a read.
+/// A false positive rate of 1 %.
 constexpr double kFilterBitsPerKey = 10;
 
-/// Beside the tables: some of them is damaged. RocksDB leaves a name alone that it does not know.
+/// A marker file for a damaged table. RocksDB ignores unknown file names.
 constexpr const char* kDamagedFile = "/DAMAGED";
 
 std::atomic<int> open_indexes{0};

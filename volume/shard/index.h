@@ -44,11 +44,11 @@ class IndexBatch {
 
 /// Where the records of one drive are: a RocksDB without a log of its own.
 ///
-/// Threads: any; calls marked "may block" belong on the blocking pool. Durability: `flush` persists all writes made
-/// before it began. The index can be rebuilt from the segments. Damage: the call that finds it fails with
-/// Errc::corrupt, and a marker file makes the next `open` fail likewise. Memory: a 4 MiB write buffer (more during a
-/// flush), a share of the process-wide block cache, and 1.8 bytes per record for the filters and block indexes of up to
-/// 64 tables.
+/// Threads: any; calls marked "may block" belong on the blocking pool.
+/// Durability: `flush` persists all writes made before it began. The index can be rebuilt from the segments.
+/// Damage: the call that finds it fails with Errc::corrupt, and a marker file makes the next `open` fail likewise.
+/// Memory: a 4 MiB write buffer (more during a flush), a share of the process-wide block cache, and 1.8 bytes per
+/// record for the filters and block indexes of up to 64 tables.
 class Index {
  public:
   struct Options {

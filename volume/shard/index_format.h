@@ -31,7 +31,7 @@ struct RecordRow {
 };
 
 enum class SegmentState : std::uint8_t {
-  free = 0,    ///< May be taken.
+  free = 0,    ///< Available for reuse.
   active = 1,  ///< Takes appends.
   sealed = 2,
 };

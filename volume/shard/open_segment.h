@@ -57,7 +57,7 @@ class OpenSegment {
   std::uint32_t records() const { return records_; }
   /// Everything below is written, flushed and in the index.
   std::uint64_t mark_bytes() const;
-  /// Nothing is under way any more.
+  /// Whether no append is pending.
   bool quiet() const { return places_.empty(); }
   /// The records in offset order, if all were appended through this object.
   std::optional<std::vector<SummaryEntry>> summary() const;

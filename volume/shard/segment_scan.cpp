@@ -84,7 +84,7 @@ SummaryEntry summary_entry(const RecordHeader& header) {
 
 Task<ScannedSegment> scan_segment(std::shared_ptr<DiskFile> file, SegmentIdentity identity, std::uint64_t from_bytes,
                                   ScanDepth depth) {
-  const std::uint64_t end_bytes = identity.segment_bytes - kPageBytes;  // There is the footer, or nothing yet.
+  const std::uint64_t end_bytes = identity.segment_bytes - kPageBytes;  // The last page is reserved for the footer.
   Window window(std::move(file), end_bytes, depth == ScanDepth::blocks ? kScanReadBytes : kHeaderReadBytes);
   ScannedSegment found;
   found.tail_bytes = from_bytes;

@@ -27,7 +27,7 @@ enum class ScanDepth : std::uint8_t { headers, blocks };
 Task<ScannedSegment> scan_segment(std::shared_ptr<DiskFile> file, SegmentIdentity identity, std::uint64_t from_bytes,
                                   ScanDepth depth);
 
-/// The summary of a sealed segment; Errc::not_found or corrupt: walk instead.
+/// The summary of a sealed segment. On Errc::not_found or corrupt, scan the segment instead.
 Task<std::vector<SummaryEntry>> read_summary(std::shared_ptr<DiskFile> file, SegmentIdentity identity);
 
 /// Completes `expected` from the file's header. Errors of parse_segment_header; io_error if one copy is unreadable and

@@ -34,7 +34,7 @@ class Channel {
   virtual ChannelBinding binding() const = 0;
   /// At least one byte.
   virtual Task<std::size_t> read_some(ReadInto into) = 0;
-  /// All of it. The memory is not touched any more once this has returned, however it ended.
+  /// Writes everything. The memory is not accessed after this returns, even on failure.
   virtual Task<> write(std::span<const boost::asio::const_buffer> buffers) = 0;
   /// Ends reading. Writing continues.
   virtual void end_receiving() = 0;

@@ -16,7 +16,7 @@ namespace firn::volume::wire {
 
 inline constexpr std::uint16_t kProtocolVersion = 2;
 inline constexpr std::uint16_t kProtocolVersionMin = 1;
-/// The first whose proofs hold for one TLS connection alone.
+/// The first version whose proofs are bound to one TLS connection.
 inline constexpr std::uint16_t kBoundVersion = 2;
 
 using Nonce = std::array<std::uint8_t, 32>;

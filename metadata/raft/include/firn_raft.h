@@ -60,7 +60,7 @@ struct FirnRaftDrive {
 
 struct FirnRaftRecovered {
   std::uint64_t member;   // 0: there is no log.
-  std::uint64_t first;    // Entries from here
+  std::uint64_t first;    // The first entry in the log.
   std::uint64_t last;     // The last entry in the log.
   std::uint64_t pending;  // An interrupted snapshot installation, which must be finished before the start.
 };
@@ -81,7 +81,7 @@ struct FirnRaftTimes {
 
 struct FirnRaftMember {
   std::uint64_t id;
-  std::uint64_t matched;  // The leader alone knows this
+  std::uint64_t matched;  // Leader only.
   bool voter;
   bool active;             // Leader only.
   bool needs_snapshot;     // Leader only.

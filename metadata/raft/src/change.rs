@@ -4,7 +4,7 @@ use protobuf::Message;
 use raft::eraftpb::Entry;
 use raft_engine::{Command, LogBatch, MessageExt};
 
-/// raft-engine keeps many logs apart by number; this one is alone.
+/// raft-engine distinguishes logs by number. This is the only one.
 pub const LOG: u64 = 1;
 
 /// The keys stored beside the entries. They are on disk: docs/formats/raft-log.md.

@@ -240,7 +240,7 @@ impl Copies {
         Err(failure)
     }
 
-    /// Gives back the space of entries that have gone. A full drive keeps them until the next time.
+    /// Frees the space of compacted entries. A full drive keeps them until the next purge.
     pub fn purge(&self) {
         self.list().iter().for_each(Copy::begin_purge);
     }

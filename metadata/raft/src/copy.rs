@@ -85,7 +85,7 @@ fn is_no_space(error: &Error) -> bool {
 /// A write to all copies.
 pub struct Write {
     pub change: Change,
-    /// How many changes there are with this one.
+    /// The sequence number of this change.
     pub number: u64,
     pub sync: bool,
 }
@@ -156,7 +156,7 @@ impl Copy {
         answer_of(thread.give(|| ()));
     }
 
-    /// Nothing on the drive changes from now on, whatever is under way there.
+    /// Blocks all further changes on the drive, including those of running jobs.
     pub fn give_up(&self) {
         self.ending.give_up();
     }
@@ -229,8 +229,8 @@ impl Copy {
         entry.ok().flatten().map(|entry| entry.term)
     }
 
-    /// Gives back the space of entries that have gone, while others are written: it may have much to move out of old
-    /// files. Where it fails, the next write does.
+    /// Frees the space of compacted entries in the background, since it may rewrite much of the old
+    /// files. If it fails, so does the next write.
     pub fn begin_purge(self: &Arc<Copy>) {
         let copy = self.clone();
         self.purger.give(move || {

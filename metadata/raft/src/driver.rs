@@ -1,4 +1,4 @@
-//! The thread that is Raft: it alone touches the consensus state. Drives and the state machine have threads of their own.
+//! The Raft thread, which owns the consensus state. Drives and apply have their own threads.
 
 use std::collections::HashMap;
 use std::panic::{catch_unwind, AssertUnwindSafe};
@@ -68,7 +68,8 @@ pub struct Driver {
     pub snapshots_sent: HashMap<u64, Instant>,
     /// The message whose snapshot is being fetched.
     pub fetching: Option<Message>,
-    /// The last that offered one meanwhile. Its sender waits for an answer, and may be another leader.
+    /// The last snapshot offer that arrived meanwhile. Its sender awaits a response, and may be
+    /// another leader.
     pub offered: Option<Message>,
     pub snapshot_asked: bool,
     /// Proposed together, so that they travel together.
@@ -124,7 +125,7 @@ impl Driver {
             self.thin_read_heartbeats();
             let now = Instant::now();
             if now >= next_tick {
-                // A machine that stood still for long does not stand for election all at once.
+                // Skip missed ticks, so that a long pause does not trigger an election.
                 next_tick = (next_tick + self.tick).max(now);
                 self.node.tick();
                 self.look_at_snapshots();
@@ -238,7 +239,7 @@ impl Driver {
         let Ok(message) = Message::parse_from_bytes(bytes) else {
             return Ok(());
         };
-        // A node that was wiped has another number than before: what was meant for that one is not for this.
+        // A wiped node has a new member id, and ignores messages for its old one.
         if message.to != self.node.raft.id || !self.is_of_history(message.term) {
             return Ok(());
         }
@@ -329,7 +330,7 @@ impl Driver {
             }
             self.node.mut_store().hard = hard.clone();
         }
-        // A start learns from the others what is committed: between two ticks that alone is not worth a write.
+        // A restarted node learns the commit index from its peers: write it at most once per tick.
         let commit = self.node.store().hard.commit;
         if ready.must_sync() || (self.commit_is_due && commit != self.commit_written) {
             change.put(key::HARD, &self.node.store().hard)?;
@@ -356,15 +357,16 @@ impl Driver {
         if !snapshot.is_empty() {
             return self.end_install(round);
         }
-        // The state may be far behind. Raft only wants to know which changes of members are in force, and `commit` saw
-        // to these: before it stands for election it looks for others, and has all that is left in memory at once.
+        // The state may lag far behind, but Raft only needs to know which membership changes are in
+        // effect, and `commit` applied those. Before an election it would load all unapplied
+        // entries at once to search for more.
         self.node.advance_apply();
         if self.rounds.given == self.rounds.written && round.change.is_empty() {
             self.node.on_persist_ready(round.number);
             self.send(round.messages);
             return Ok(());
         }
-        // Raft hears of it with the next that is written.
+        // Raft is notified with the next round that is written.
         if round.change.is_empty() && round.messages.is_empty() {
             return Ok(());
         }
@@ -385,7 +387,7 @@ impl Driver {
         self.write_now(change)
     }
 
-    /// All that was given to the writer before is written by now: the install waited for it.
+    /// All earlier writes are complete, because the install waited for them.
     fn end_install(&mut self, round: Round) -> Result<(), String> {
         if !round.change.is_empty() {
             self.write_now(round.change)?;
@@ -397,7 +399,7 @@ impl Driver {
         Ok(())
     }
 
-    /// In order with the rounds, and nothing waits for it.
+    /// Written in order with the rounds, but not awaited.
     fn write_beside(&mut self, change: Change) {
         let (answer, _) = sync_channel(1);
         let _ = self.writer.send(writer::Job::Now(change, answer));
@@ -409,7 +411,7 @@ impl Driver {
         written.recv().map_err(|_| "the log's writer has ended".to_string())?
     }
 
-    /// Recorded first, so that the next start ends what a crash cuts short.
+    /// Recorded first, so that the next start finishes an interrupted installation.
     fn install(&mut self, snapshot: &Snapshot) -> Result<(), String> {
         let mut pending = Change::default();
         pending.put(key::PENDING, snapshot.get_metadata())?;
@@ -445,7 +447,7 @@ impl Driver {
         Ok(())
     }
 
-    /// On drives before the state can be: a start that finds the entry applied must know what it did.
+    /// Persisted before the state: a start that finds the entry applied must find its effect too.
     fn change_members(&mut self, entry: &Entry) -> Result<(), String> {
         if entry.index <= self.node.store().members_index {
             return Ok(());
@@ -461,7 +463,7 @@ impl Driver {
         Ok(())
     }
 
-    /// This member may be one of this start alone: see `Engine::renumber`.
+    /// The member id may not be persisted yet: see `Engine::renumber`.
     fn keep_number(&self, change: &mut Change) {
         let (id, members) = (self.node.raft.id, &self.node.store().members);
         if members.voters.contains(&id) || members.learners.contains(&id) {

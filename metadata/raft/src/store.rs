@@ -124,7 +124,7 @@ impl Store {
         }
     }
 
-    /// At least so much is not written: the rest leaves the memory down to `CACHE_BYTES_MAX`.
+    /// A lower bound on the unwritten bytes: written entries are evicted down to `CACHE_BYTES_MAX`.
     pub fn unwritten_bytes(&self) -> usize {
         self.cache_bytes.saturating_sub(CACHE_BYTES_MAX)
     }

@@ -38,7 +38,7 @@ struct AdminReply {
   std::string json;
 };
 
-/// Answers for administration; the gateway only authenticates and carries. Callable from any io thread.
+/// Handles admin requests. The gateway only authenticates and forwards them. Callable from any io thread.
 class AdminHandler {
  public:
   virtual ~AdminHandler() = default;
@@ -49,7 +49,7 @@ class AdminHandler {
                                   [[maybe_unused]] std::string_view path) const {
     return "firn:Admin";
   }
-  /// A failure is answered as S3's errors are.
+  /// A failure is returned as an S3 error.
   virtual Task<AdminReply> handle(AdminRequest request) = 0;
 };
 

@@ -43,7 +43,7 @@ class LineLog {
   bool has_file() const { return options_.path != "-"; }
 
   const Options options_;
-  int descriptor_;  // The writer's alone, while it runs.
+  int descriptor_;  // Owned by the writer while it runs.
   Counter& dropped_;
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -20,10 +20,11 @@ namespace firn::metadata {
 /// once. Messages and snapshots need the cluster id and an attached endpoint.
 ///
 /// Threads: any; `hello` on an io thread. gRPC's threads call the endpoint. The heartbeat handler runs on the first io
-/// thread. Snapshots for peers are read on the blocking pool. Memory: 64 MiB of queued messages per peer, beyond which
-/// new ones are dropped; 2 MiB per snapshot transfer; the limits in `Strangers` for unauthenticated peers. Errors:
-/// Errc::drive_unreachable if a peer is unreachable, times out or has no trusted certificate; access_denied for a wrong
-/// cluster key; unsupported_version; invalid_argument for a wrong cluster or node.
+/// thread. Snapshots for peers are read on the blocking pool.
+/// Memory: 64 MiB of queued messages per peer, beyond which new ones are dropped; 2 MiB per snapshot transfer; the
+/// limits in `Strangers` for unauthenticated peers.
+/// Errors: Errc::drive_unreachable if a peer is unreachable, times out or has no trusted certificate; access_denied for
+/// a wrong cluster key; unsupported_version; invalid_argument for a wrong cluster or node.
 class PeerTransport : public RaftTransport {
  public:
   struct Peer {

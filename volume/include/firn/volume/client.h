@@ -73,10 +73,11 @@ class ExtentWriter {
 
 /// Yields verified bytes of a list of extent parts, in order.
 ///
-/// Threads: one coroutine, on the io thread that created the reader. Memory: 1 MiB until the caller's second read, then
-/// up to 4 MiB, from the client's read budget. Further chunks are requested as the caller reads. If the budget is
-/// exhausted, a reader continues with one 64 KiB piece at a time, which is always allowed. Rebuilding adds each missing
-/// chunk and its parity. Bypassing a slow drive uses the same budget, or a separate 16 MiB.
+/// Threads: one coroutine, on the io thread that created the reader.
+/// Memory: 1 MiB until the caller's second read, then up to 4 MiB, from the client's read budget. Further chunks are
+/// requested as the caller reads. If the budget is exhausted, a reader continues with one 64 KiB piece at a time, which
+/// is always allowed. Rebuilding adds each missing chunk and its parity. Bypassing a slow drive uses the same budget,
+/// or a separate 16 MiB.
 class ExtentReader {
  public:
   virtual ~ExtentReader() = default;
@@ -97,10 +98,11 @@ struct DamagedRecord {
 /// Striping, encoding, placement and degraded reads over the drives of the cluster.
 ///
 /// Threads: any io thread; `connect`, `install_map` and `map` from any thread. The runtime must outlive the client and
-/// its I/O. Writes and reads may finish after the client is destroyed, but raise no events. Memory:
-/// `Options::admission_bytes_max` over all writers. Beyond that, a writer's first `window` waits, and fails with
-/// Errc::slow_down after `admission_wait`. An admitted writer keeps enough for one stripe. `Options::read_bytes_max`
-/// over all readers. Each repair or verify holds up to 2(k+m) more chunks, and their callers limit the concurrency.
+/// its I/O. Writes and reads may finish after the client is destroyed, but raise no events.
+/// Memory: `Options::admission_bytes_max` over all writers. Beyond that, a writer's first `window` waits, and fails
+/// with Errc::slow_down after `admission_wait`. An admitted writer keeps enough for one stripe.
+/// `Options::read_bytes_max` over all readers. Each repair or verify holds up to 2(k+m) more chunks, and their callers
+/// limit the concurrency.
 class Client {
  public:
   struct Options {

@@ -27,8 +27,8 @@ struct DriveEntry {
   bool closing = false;   ///< Its node is about to stop.
 };
 
-/// Shard `shard` of a set moves, or has moved, from this drive to the member of today. Extents written before may have
-/// records on either until it is done, and after it on the member alone.
+/// A move of shard `shard` from this drive to the set's current member. Until it is done, earlier extents may have
+/// records on either drive. Afterwards they are all on the member.
 struct Move {
   std::uint8_t shard = 0;
   DriveIndex from;

@@ -26,10 +26,10 @@ struct ReadPart {
 
 /// An open file. Real: O_DIRECT through io_uring or a thread pool. Tests: SimDisk.
 ///
-/// Threads: any io thread; completes on the caller's. Durability: writes that completed before a `sync` was called
-/// survive power loss once it returns. Any call fails with Errc::request_timeout if the drive does not respond. The
-/// call may still take effect, and its memory stays pinned until then if it is a Buffer. The owner may free that
-/// Buffer, but must not reuse it.
+/// Threads: any io thread; completes on the caller's.
+/// Durability: writes that completed before a `sync` was called survive power loss once it returns. Any call fails with
+/// Errc::request_timeout if the drive does not respond. The call may still take effect, and its memory stays pinned
+/// until then if it is a Buffer. The owner may free that Buffer, but must not reuse it.
 class DiskFile {
  public:
   virtual ~DiskFile() = default;

@@ -39,7 +39,7 @@ struct DriveInspection {
     absent,   ///< No such directory.
     empty,    ///< May be formatted.
     drive,    ///< `identity` is set.
-    foreign,  ///< Holds something that is not ours: never touched.
+    foreign,  ///< Holds foreign files, and is never modified.
   };
   State state = State::absent;
   std::optional<DriveIdentity> identity;

@@ -45,8 +45,8 @@ struct RecordHeader {
   std::uint64_t segment_nonce;  ///< From the segment header. Distinguishes records of older incarnations.
   std::uint64_t offset_bytes;   ///< This header's offset in its segment.
   std::uint8_t cluster[16];
-  std::uint64_t owner_bucket;            ///< A hint for people and fsck; no decision reads it.
-  std::uint64_t written_unix_ms;         ///< For diagnostics only.
+  std::uint64_t owner_bucket;            ///< A hint for diagnostics and fsck. No decision depends on it.
+  std::uint64_t written_unix_ms;         ///< An index rebuild uses it to decide which duplicates to verify.
   std::uint8_t reserved2[384];           ///< Zero.
   std::uint64_t block_xxh3[kBlocksMax];  ///< XXH3-64 of each 4 KiB block of the chunk; zero past the last.
   std::uint8_t reserved3[1536];          ///< Zero.

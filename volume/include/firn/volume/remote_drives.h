@@ -49,9 +49,10 @@ struct PeerStatus {
 /// and reports the peer's liveness and drives.
 ///
 /// Threads: any; drive calls on io threads, each over its thread's connection. Events run on the first io thread and
-/// must not block. Memory: a few KB per connection, plus the requested data. Appends are sent from the caller's memory,
-/// and reads are received into the returned buffers. If a peer is unreachable or times out, calls fail with
-/// Errc::drive_unreachable, and the outcome of an append or removal is unknown.
+/// must not block.
+/// Memory: a few KB per connection, plus the requested data. Appends are sent from the caller's memory, and reads are
+/// received into the returned buffers. If a peer is unreachable or times out, calls fail with Errc::drive_unreachable,
+/// and the outcome of an append or removal is unknown.
 class RemoteDrives {
  public:
   struct Options {

@@ -64,7 +64,7 @@ class MapKeeper {
   void install(const metadata::MapRecord& map);
   boost::asio::awaitable<void> raise_epochs(metadata::MapRecord before, metadata::MapRecord after);
 
-  /// Held while a change is made: each waits for metadata and drives on its way, and stands on the one before it.
+  /// Serialises map changes. Each awaits metadata and drives, and builds on the previous one.
   class Turn {
    public:
     static boost::asio::awaitable<Turn> take(MapKeeper& keeper);

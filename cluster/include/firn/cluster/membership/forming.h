@@ -41,7 +41,7 @@ struct FormingStep {
   enum class Kind : std::uint8_t {
     wait,   ///< `why` gives the reason.
     begin,  ///< The first of a new cluster: it has no id yet, or the one of `cluster`.
-    join,   ///< The cluster there is.
+    join,   ///< Join the existing cluster.
   };
   Kind kind = Kind::wait;
   std::string why;

@@ -49,7 +49,7 @@ struct Hello {
   bool serving = false;                    ///< It serves S3 clients.
   bool leaving = false;  ///< It is stopping, and waits for its drives to be marked out. Absent in older releases.
   bool closing = false;  ///< It is about to stop: new extents must avoid its drives.
-  std::uint64_t writes_since = 0;  ///< The map's version that its oldest write under way began with.
+  std::uint64_t writes_since = 0;  ///< The map version at the start of its oldest write in flight.
   std::vector<NodeId> unreached;   ///< The nodes whose drives it cannot reach.
   std::string host;                ///< Its address, from its own node list.
   std::uint16_t port = 0;

@@ -26,11 +26,11 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
 
 /// How far it is.
 struct GrowthProgress {
-  std::size_t moving = 0;   ///< Shards of sets under way.
+  std::size_t moving = 0;   ///< Shard slots being moved.
   std::size_t waiting = 0;  ///< Slots queued to move next, as currently planned.
   /// Sets that would not survive the loss of one node.
   std::size_t sets_on_a_node = 0;
-  /// The same of a zone, where there are several.
+  /// The same for one zone, if there are several.
   std::size_t sets_in_a_zone = 0;
   /// For each drive, the shard slots that have yet to move off it and onto it.
   std::map<DriveIndex, std::size_t> to_go, to_come;
@@ -49,7 +49,7 @@ Room room_of(const metadata::MapRecord& map);
 /// once the map has zones, or if no node has reported one.
 std::vector<NodeId> nodes_without_zone(const metadata::MapRecord& map, const std::map<NodeId, std::string>& told);
 
-/// Errc::invalid_request with a message for people when too little would be left without these drives.
+/// Errc::invalid_request, with a message for the operator, if too little would remain without these drives.
 Result<> check_leaving(const metadata::MapRecord& map, const std::vector<DriveIndex>& leaving);
 
 }  // namespace firn::server

@@ -23,8 +23,8 @@ struct Leaving {
   std::uint16_t port = 0;
 };
 
-/// Empties them; with `undo` they take data again. Errc::invalid_request with a message for people. On io thread 0, as
-/// the next.
+/// Starts draining, or cancels it with `undo`. Errc::invalid_request with a message for the operator. On io thread 0,
+/// like `retire`.
 Task<> drain(MapKeeper& keeper, Leaving leaving, bool undo);
 /// Errc::invalid_request where a node would be left with drives but none that keeps its metadata.
 Result<> check_metadata_stays(const std::vector<Hello>& nodes, const std::vector<DriveIndex>& retiring);

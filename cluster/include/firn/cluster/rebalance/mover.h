@@ -26,11 +26,13 @@ namespace firn::server {
 /// Copies incoming shards to this node's drives, and deletes shards that have moved off them.
 ///
 /// The map lists the moves. Each node pulls its own incoming shards, which spreads the work. The remaining work is
-/// found by comparing the source drive with the target, so a move resumes after a restart. Threads: io thread 0; `poke`
-/// and `progress` from any. Durability: a move is recorded as done when a scan, started after the source was fenced
-/// against older epochs, finds every record verified and synced on the target, or listed as missing. The source's
-/// records are deleted later, each only after its new copy has been read and verified. After a restore or a forced
-/// membership change, nothing is copied or deleted until the reconciliation is done. Memory: `kCopiesAtOnce` records.
+/// found by comparing the source drive with the target, so a move resumes after a restart.
+/// Threads: io thread 0; `poke` and `progress` from any.
+/// Durability: a move is recorded as done when a scan, started after the source was fenced against older epochs, finds
+/// every record verified and synced on the target, or listed as missing. The source's records are deleted later, each
+/// only after its new copy has been read and verified. After a restore or a forced membership change, nothing is copied
+/// or deleted until the reconciliation is done.
+/// Memory: `kCopiesAtOnce` records.
 class Mover {
  public:
   struct Parts {
@@ -90,7 +92,7 @@ class Mover {
 
   /// Shards that have left a drive, and where to.
   using Gone = std::set<std::tuple<SetId, std::uint8_t, DriveIndex>>;
-  /// Shards that are not, or not any more, on a drive, with the set's epoch by the same map.
+  /// The shard slots that a drive does not have, each with its set's epoch in the same map.
   using Left = std::map<std::pair<SetId, std::uint8_t>, SetEpoch>;
 
   boost::asio::awaitable<void> run();
@@ -126,7 +128,7 @@ class Mover {
   bool stopping_ = false;
   bool poked_ = false;
   std::uint64_t reconciled_version_ = 0;  // A reconciliation restarts only together with a change of the map.
-  /// Shards of which the walk has found a damaged record that can't be listed yet.
+  /// Slots with a damaged record that cannot be queued for repair yet.
   std::set<std::pair<SetId, std::uint8_t>> damaged_uploads_;
   struct Leaving {
     Gone gone;  ///< The shards that had moved off the drive at the last check.

@@ -28,9 +28,9 @@ Task<> note_replacement(metadata::Client& metadata, DriveIndex drive, Uuid uuid)
 /// Whether the drive, which the map has, is a replacement whose list was not recorded to its end.
 Task<bool> owes_its_list(metadata::Client& metadata, const metadata::DriveRecord& drive);
 
-/// Records every shard that a replacement should hold as missing. It is out until this is done, so that the count of
-/// objects below full redundancy is never too low; from then on it is in, and repair works the list off. Not forgotten
-/// before it is done. Errc::cancelled once `ends` says so.
+/// Records all shards of a replacement drive as missing. The drive stays out until then, so the count of degraded
+/// objects is never too low. It is then marked in, and repair rebuilds the shards. The task stays recorded until it is
+/// done. Errc::cancelled once `ends` returns true.
 Task<> settle_replacement(metadata::Client& metadata, DriveIndex drive, std::function<bool()> ends = {});
 
 /// The configuration entry that marks a replacement whose shards are not yet queued for repair. Its value is the

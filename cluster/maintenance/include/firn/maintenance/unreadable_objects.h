@@ -28,8 +28,8 @@ struct UnreadableObjects {
   std::vector<UnreadableUpload> uploads;  ///< Open uploads with such a part, up to `kDetailsMax`.
 };
 
-/// The object versions that have data in any of these extents. Metadata knows an extent's holders by number, not by
-/// name: the record of every version is read. Nothing is read where there are no extents.
+/// The object versions with data in any of these extents. An extent's references carry no object names, so this reads
+/// every version's record, unless no extents are given.
 ///
 /// Threads: any io thread. Memory: 8 MiB of names. Errc::cancelled when `closing` begins to hold.
 Task<UnreadableObjects> find_unreadable_objects(metadata::Client& metadata, std::vector<ExtentId> extents,

@@ -17,9 +17,8 @@ namespace firn::server {
 /// The recorded map in the volume tier's words.
 volume::ClusterMap to_cluster_map(const metadata::MapRecord& record);
 
-/// The map of a first start: each drive a failure domain of its own. Each set begins one drive further, so that all
-/// drives carry the same and are read alike; there are several for each drive, so that what is in them can be spread
-/// over the drives that a cluster will have.
+/// A standalone server's first map, with each drive as a failure domain. Each set starts one drive further, which
+/// balances data and reads. There are several sets per drive, so that they can later be spread over a cluster.
 metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape);
 
 /// Weights the drives by size once all that are not draining have reported one, and equally until then. If zones are in
@@ -78,7 +77,7 @@ class MapChange {
   void end_give_up(SetId set, std::uint8_t shard, DriveIndex to);
   /// Marks the drive as draining: it gets no new shards, and its shards move elsewhere.
   void set_leaving(DriveIndex drive, bool leaving);
-  /// Sets of drives that are in without these, unless there are enough: for nodes that can't reach them.
+  /// Ensures that there are enough sets that avoid these drives, for nodes that cannot reach them.
   void provide_sets(const std::set<DriveIndex>& without);
   /// Sets over all drives that stay, so that a cluster that has grown has enough of them.
   void add_sets(std::size_t count);
