@@ -53,7 +53,7 @@ class Growth {
     std::filesystem::create_directories(directory);
     runtime_.start();
     metadata::Node::Options options{.drives = {{DriveIndex{0}, directory}}, .drive_count = 1};
-    options.block_cache_bytes = 256 << 20;  // As firnd has it.
+    options.block_cache_bytes = 256 << 20;  // The same as in firnd.
     node_ = value_of(metadata::Node::open(runtime_, options, {}), "open");
     bucket_ = run(runtime_, client().create_bucket("bench", {}), "bucket").id;
     run(runtime_, client().put_cluster_map(six_drives()), "map");
@@ -131,7 +131,7 @@ class Growth {
     std::uint64_t rounds = 1;
     std::uint64_t operations_each = 1;
   };
-  /// After a first round, that of what a busy server has in its caches.
+  /// The first round warms the caches, as on a busy server.
   void measure(const char* name, Count count, const std::function<void()>& round) {
     round();
     const double before = cpu_seconds();

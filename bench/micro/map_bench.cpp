@@ -71,7 +71,7 @@ void measure(std::uint16_t drives) {
     return change.finish();
   });
   timed("plan_nothing", [&] { return server::next_growth_step(map); });
-  // A node that leaves: what it holds is to move to all others.
+  // Drain one node, whose shards move to all the others.
   server::MapChange leaving(map);
   for (std::uint16_t i = 0; i < kDrivesPerNode; ++i) leaving.set_leaving(DriveIndex{i}, true);
   const auto step = timed("plan_leaving_node", [&] { return server::next_growth_step(leaving.map()); });

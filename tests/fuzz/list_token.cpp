@@ -1,4 +1,4 @@
-// Any continuation token: refused, or one that was made here. And the small header languages beside it.
+// A continuation token is rejected unless Firn could have issued it. Also covers the small header parsers.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

@@ -1,5 +1,4 @@
-// Rows of the metadata store: any value under any key is refused or decoded, and what was decoded is written so that it
-// reads the same again.
+// Metadata rows: any value under any key is rejected, or decodes and survives a round trip.
 #include <cstdint>
 #include <string>
 #include <string_view>

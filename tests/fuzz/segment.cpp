@@ -1,5 +1,4 @@
-// Headers, footers and summaries of segments, and the rows of a drive's index: whatever was found, what is believed
-// lies inside the segment and in order.
+// Segment headers, footers and summaries, and index rows: all accepted entries are within the segment and in order.
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -1,5 +1,5 @@
-// The header page of a shard record, and the blocks behind it: what is believed makes sense, belongs to one place, and
-// no block passes with a bit changed.
+// A shard record's header page and blocks: an accepted header is consistent and valid at only one location, and any
+// flipped bit in a block is detected.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -39,7 +39,7 @@ void check_blocks(RecordHeader header, std::string_view payload) {
   constexpr std::size_t kBlocks = 3;
   std::string chunk(kBlocks * kBlockBytes, '\0');
   payload.copy(chunk.data(), chunk.size());
-  // As found, the checksums are of other bytes; whatever they say, this must not read beyond its arrays.
+  // The input's checksums are arbitrary. Verification must stay within its arrays regardless.
   (void)verify_blocks(header, static_cast<std::uint32_t>(payload.size()), as_bytes(chunk));
   FIRN_ASSERT(!verify_blocks(header, 0, as_bytes(payload)) || payload.size() % kBlockBytes == 0);
 

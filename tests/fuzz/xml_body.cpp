@@ -1,4 +1,4 @@
-// Any XML body: parsed within its bounds or refused, and every element of what was parsed can be walked.
+// Any XML body is rejected, or parsed within the limits into a tree that can be traversed.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

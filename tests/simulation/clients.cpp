@@ -69,7 +69,7 @@ boost::asio::awaitable<void> Clients::run(std::size_t operations) {
 
 void Clients::end(Node& node, Operation& operation, const Result<metadata::Committed>& answer) {
   operation.ended = parts_.log.committed();
-  // A process that is gone answers nobody.
+  // A dead process sends no response.
   if (node.alive() && answer) {
     operation.end = Operation::End::acknowledged;
     operation.committed = answer->order.log_index;

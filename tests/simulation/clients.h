@@ -17,7 +17,7 @@ class Clients {
     History& history;
     Trace& trace;
     std::function<Node*()> any_node;         ///< Null while none serves.
-    std::function<void(std::string)> wrong;  ///< Told what must not be.
+    std::function<void(std::string)> wrong;  ///< Reports a violated invariant.
   };
   static constexpr std::size_t kKeys = 8;
 

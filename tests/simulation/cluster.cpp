@@ -210,7 +210,7 @@ void Cluster::applied(std::uint64_t index) {
   }
 }
 
-/// No two writers ever have the same lease, and nobody commits what was written under another's.
+/// Checks that no two writers share a lease, and that none commits under another's.
 void Cluster::note_leases(const LogGroup::Entry& entry) {
   if (!entry.answer || entry.kind != metadata::LogEntry::Kind::command) return;
   const std::pair writer(entry.origin.member, entry.origin.start);

@@ -11,7 +11,7 @@
 
 namespace firn::simulation {
 
-/// The whole of one run: drives and network, the log, and the processes that come and go.
+/// The state of one run: drives, network, log and node processes.
 class Cluster {
  public:
   Cluster(Runtime& runtime, const Scenario& scenario);
@@ -25,7 +25,7 @@ class Cluster {
   Node* node(NodeId id) { return now_[id.value - 1]; }
   Node* any_node(Random& random);
   boost::asio::awaitable<void> start(NodeId id);
-  /// With `power`, what its drives had not synced is gone too.
+  /// With `power`, unsynced data on its drives is lost too.
   void kill(NodeId id, bool power);
   /// The nodes that should be up and are not.
   std::vector<NodeId> down() const;
@@ -34,7 +34,7 @@ class Cluster {
   bool retired(NodeId id) const { return retired_.contains(id); }
 
   std::vector<Ground::Place>& drives() { return drives_; }
-  /// Empty drives in place of those, whose node must be down.
+  /// Replaces the drive with an empty one. Its node must be down.
   void replace_drive(DriveIndex drive);
   NodeId owner(DriveIndex drive) const { return drives_[drive.value].owner; }
 
@@ -48,7 +48,7 @@ class Cluster {
   std::string leaving() const;
   /// Whether all missing shards belong on this drive.
   bool only_short_on(DriveIndex drive) const;
-  /// Nothing that nobody refers to is left on any drive, nor what has moved to another.
+  /// Whether no drive has orphans, or leftovers of moved shards.
   bool clean() const { return orphans().empty(); }
   std::string orphans() const;
   const metadata::MapRecord& map() const { return map_; }

@@ -11,8 +11,8 @@
 
 namespace firn::simulation {
 
-/// A drive: what is synced apart from what is only written, removals apart from removals that the index has flushed.
-/// It stands in for volume::Drive and keeps its promises; a crash takes what they don't cover.
+/// A stand-in for volume::Drive that tracks unsynced writes and unflushed removals. A crash loses anything that Drive's
+/// guarantees do not cover.
 class Drive {
  public:
   struct Events {
@@ -31,13 +31,12 @@ class Drive {
   Task<volume::RecordBytes> read(volume::RecordKey key, ByteRange range);
   Task<> remove(std::vector<ExtentId> extents);
   Task<> sync_index();
-  /// As volume::Drive has it.
+  /// See volume::Drive.
   Task<> remove_left(std::vector<volume::RecordKey> keys, SetEpoch until);
   Task<std::vector<volume::RecordInfo>> list(volume::RecordKey after, std::size_t limit);
   Task<> raise_epoch(SetId set, SetEpoch epoch);
 
-  /// The process that had it open is gone; with `power`, so is what the drive had not synced. Until `open`, nothing
-  /// answers.
+  /// Simulates a process crash. With `power`, unsynced data is lost too. The drive does not respond until `open`.
   void crash(bool power);
   /// The lowest lease of records that came back, as volume::DriveStats has it, until `recovery_noted`.
   std::optional<LeaseId> open(Events events);

@@ -16,7 +16,7 @@ class Faults {
   boost::asio::awaitable<void> run(const bool& ended);
   /// Ends every persistent fault. Flipped bits remain, and are found by reading every extent.
   boost::asio::awaitable<void> heal();
-  /// Puts an empty drive in the place of one that broke. False when nothing is left to rebuild it from.
+  /// Replaces a broken drive with an empty one. False if nothing is left to rebuild it from.
   boost::asio::awaitable<bool> replace_broken();
   std::uint64_t count() const { return count_; }
 

@@ -20,7 +20,7 @@ using server::FsckReport;
 /// Sets of six then leave a drive that one of their shards can move to.
 constexpr std::uint64_t kSeedOfTwelveDrives = 12;
 
-/// A cluster without faults, and what is asked of it.
+/// A cluster without faults, with helpers to query it.
 class Patient {
  public:
   explicit Patient(Runtime& runtime, std::uint64_t seed = 11)

@@ -17,8 +17,8 @@ namespace firn::simulation {
 /// A stand-in for Raft: the agreed log, its state, and the leader. Committed entries are ordered and never lost. Until
 /// then they may be dropped, delayed, duplicated or reordered.
 ///
-/// The state is one for all nodes, and what a node reads of it is never older than a barrier allows; that each replica
-/// comes to the same is checked by `replay`.
+/// All nodes share one state, and no read is staler than a barrier allows. `replay` checks that every replica would
+/// reach the same state.
 class LogGroup {
  public:
   struct Entry {

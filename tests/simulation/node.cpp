@@ -313,7 +313,7 @@ server::Hello Node::hello() const {
 }
 
 boost::asio::awaitable<std::vector<server::Hello>> Node::ask_all() {
-  // One after another where the product asks all at once: it matters only that an answer may be old when it is used.
+  // Sequential, unlike the real code. It only matters that a response may be stale when it is used.
   std::vector<server::Hello> hellos{hello()};
   bool silent = false;
   for (Node* const peer : peers_()) {

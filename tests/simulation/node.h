@@ -51,9 +51,9 @@ class Node {
 
   /// Opens its drives and serves when it returns.
   Task<> open(const std::function<metadata::MapRecord()>& first_map);
-  /// It says that it is about to stop.
+  /// Announces a planned stop.
   void begin_to_leave() { stopping_ = true; }
-  /// All that comes before a planned stop, as far as it gets.
+  /// Runs the steps before a planned stop, as far as possible.
   boost::asio::awaitable<void> leave();
   /// The node has no further effects. Call `bury` to wait for its pending work.
   void kill();

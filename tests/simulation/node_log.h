@@ -10,8 +10,8 @@
 
 namespace firn::simulation {
 
-/// One process's side of the log: proposals whose fate is not known are settled by fences, as RaftLog settles them
-/// (decision 0006), and answered when this node has applied them.
+/// One process's side of the log. Fences resolve proposals with an unknown outcome, as in RaftLog (decision 0006). A
+/// proposal completes when this node has applied it.
 class NodeLog final : public metadata::ReplicatedLog {
  public:
   struct Parts {
@@ -31,7 +31,7 @@ class NodeLog final : public metadata::ReplicatedLog {
 
   /// Applies what is committed, until `kill`.
   boost::asio::awaitable<void> follow();
-  /// The process is gone: nobody hears of its proposals any more.
+  /// Simulates a crash: its proposals get no response.
   void kill();
   const bool& alive() const { return alive_; }
   /// Coroutines that have not ended.

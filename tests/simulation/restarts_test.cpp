@@ -126,7 +126,7 @@ class Restarts {
     for (const auto& set : map_.sets) record_owed(set, drive);
   }
 
-  /// Some of what goes on all the time.
+  /// Runs some writes and background work.
   void work(unsigned steps) {
     for (; steps > 0; --steps) {
       write();
@@ -437,7 +437,7 @@ TEST(Restarts, ThatAreGrantedCostNoQuorumAndNoReadableObject) {
         if (cluster.chance(3) == 0) cluster.replace_drive(node.value);
         cluster.start(node.value);
       } else if (down.empty() && cluster.chance(4) == 0) {
-        cluster.stop(node.value);  // A failure asks nobody.
+        cluster.stop(node.value);  // A failure gives no notice.
         down.insert(node);
       } else if (cluster.stop_if_granted(node, down, members)) {
         ++(down.empty() ? granted : granted_beside_another);

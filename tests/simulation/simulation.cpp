@@ -31,7 +31,7 @@ boost::asio::awaitable<void> check_again_and_again(Cluster& cluster, const bool&
   }
 }
 
-/// Waits until `done`; says what is not so when that takes too long.
+/// Waits until `done`, and reports `what` on a timeout.
 template <class Condition>
 boost::asio::awaitable<bool> wait_until(Cluster& cluster, Condition done, const char* what) {
   const auto until = VirtualTime::elapsed() + kHealMax;
@@ -72,7 +72,7 @@ boost::asio::awaitable<void> read_all(Cluster& cluster, Clients& clients) {
   }
 }
 
-/// Until all that is to leave has left, and the rest is even.
+/// Waits until draining and rebalancing are complete.
 boost::asio::awaitable<bool> settle_growth(Cluster& cluster, Operator* growth) {
   if (growth == nullptr) co_return true;
   const auto until = VirtualTime::elapsed() + kHealMax;

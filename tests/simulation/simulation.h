@@ -41,7 +41,7 @@ struct Outcome {
   double seconds = 0;                ///< Simulated time.
 };
 
-/// Runs one cluster with its clients and faults, heals it, and checks what it has come to. On io thread 0 of `runtime`,
+/// Runs one cluster with its clients and faults, heals it, and checks the final state. On io thread 0 of `runtime`,
 /// with virtual time on.
 boost::asio::awaitable<Outcome> simulate(Runtime& runtime, Scenario scenario);
 

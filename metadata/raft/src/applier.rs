@@ -22,8 +22,7 @@ pub enum Job {
     Install(u64, SyncSender<bool>),
 }
 
-/// Queues jobs for the applier. Entries beyond the limit stay only in the log, however far the
-/// state lags.
+/// Queues jobs for the applier. Entries beyond the limit stay only in the log, however far the state lags.
 pub struct Feeder {
     jobs: Sender<Job>,
     /// Jobs of entries that were given and are not done.
@@ -94,8 +93,8 @@ impl Feeder {
     }
 }
 
-/// Runs until the feeder sets `ended`. Queued jobs are left to the next start, since a lagging
-/// state could take minutes to apply them.
+/// Runs until the feeder sets `ended`. Queued jobs are left to the next start, since a lagging state could take minutes
+/// to apply them.
 pub fn run(host: Arc<dyn Host>, jobs: Receiver<Job>, raft: Sender<Input>, ended: Arc<AtomicBool>) {
     while let Ok(job) = jobs.recv() {
         if ended.load(Ordering::Relaxed) {

@@ -56,8 +56,7 @@ impl Change {
         Ok(())
     }
 
-    /// Whether `next` can be merged into this write. It cannot if it overwrites this change's
-    /// entries.
+    /// Whether `next` can be merged into this write. It cannot if it overwrites this change's entries.
     pub fn can_take(&self, next: &Change) -> bool {
         if self.first_index.is_some() || next.first_index.is_some() {
             return false;

@@ -14,19 +14,19 @@ use crate::copy::{Copy, Failure, Write, LOOKS_MAX, LOOK_PERIOD};
 
 /// Drive events of the log. Called on the writing thread, before the write returns.
 pub trait DriveEvents: Send + Sync {
-    /// The drive's copy has failed. Returns false if its removal cannot be recorded, so that
-    /// nothing may be acknowledged.
+    /// The drive's copy has failed. Returns false if its removal cannot be recorded, so that nothing may be
+    /// acknowledged.
     fn lost(&self, drive: u16, why: &str) -> bool;
-    /// The drive has no space. Whether some was made.
+    /// The drive is full. Returns whether space was freed.
     fn full(&self, drive: u16) -> bool;
-    /// The log is about to be stopped: a full drive is waited for no longer.
+    /// Whether the log is stopping, and so no longer waits for a full drive.
     fn stopping(&self) -> bool;
 }
 
 pub struct Copies {
     file_bytes: u64,
     events: Arc<dyn DriveEvents>,
-    /// How many changes were written. Held while one is, or a copy joins.
+    /// The number of changes written. Locked during a write, and while a copy joins.
     writes: Mutex<u64>,
     all: RwLock<Vec<Arc<Copy>>>,
 }
@@ -81,8 +81,7 @@ impl Copies {
                 Err(why) => failures += &format!("drive {}: {why}; ", drive + 1),
             }
         }
-        // A lagging copy lost its tail or missed the last write. Only the newest is sure to be
-        // complete.
+        // A lagging copy lost its tail or missed the last write. Only the newest is sure to be complete.
         found.sort_by_key(|it| std::cmp::Reverse((it.copy.writes(), it.whole)));
         let mut found = found.into_iter();
         let Some(Found {
@@ -122,7 +121,7 @@ impl Copies {
         self.all.read().unwrap_or_else(|e| e.into_inner()).clone()
     }
 
-    /// The drive holds the log no longer.
+    /// Removes the drive's copy.
     pub fn drop_drive(&self, drive: u16) {
         let mut all = self.all.write().unwrap_or_else(|e| e.into_inner());
         all.iter()
@@ -186,8 +185,8 @@ impl Copies {
         Ok(())
     }
 
-    /// Polls a write, and returns None while it is pending. Waits for a full drive. A hung drive
-    /// times out only if another has responded, so the last copy is never abandoned.
+    /// Polls a write, and returns None while it is pending. Waits for a full drive. A hung drive times out only if
+    /// another has responded, so the last copy is never abandoned.
     fn look(&self, write: &Arc<Write>, writing: &mut Writing) -> Option<Result<(), Failure>> {
         let copy = &writing.copy;
         match writing.answer.recv_timeout(LOOK_PERIOD) {

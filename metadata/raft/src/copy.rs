@@ -20,9 +20,9 @@ use crate::worker::Worker;
 const FILL_BYTES: usize = 4 << 20;
 /// The polling interval for a hung or full drive.
 pub const LOOK_PERIOD: Duration = Duration::from_millis(200);
-/// A copy fails if its drive does not respond within this many polls (20 s). That is longer than
-/// any call on a healthy drive, and no longer than the node can stall. Polls are counted instead of
-/// time, so that a suspended process does not blame its drives.
+/// A copy fails if its drive does not respond within this many polls (20 s). That is longer than any call on a healthy
+/// drive, and no longer than the node can stall. Polls are counted instead of time, so that a suspended process does
+/// not blame its drives.
 pub const LOOKS_MAX: u32 = 100;
 
 /// None if the drive times out.
@@ -147,7 +147,7 @@ impl Copy {
         }
     }
 
-    /// Leaves the files as the next to open them likes them best.
+    /// Closes the files cleanly for the next open.
     pub fn close(self: Arc<Copy>) {
         answer_of(self.purger.give(|| ()));
         self.ending.close();
@@ -216,8 +216,7 @@ impl Copy {
         true
     }
 
-    /// The write count is not enough: starts on different single drives continue from the same
-    /// count.
+    /// The write count is not enough: starts on different single drives continue from the same count.
     pub fn is_same(&self, other: &Copy) -> bool {
         self.writes() == other.writes()
             && self.last_index() == other.last_index()
@@ -229,8 +228,8 @@ impl Copy {
         entry.ok().flatten().map(|entry| entry.term)
     }
 
-    /// Frees the space of compacted entries in the background, since it may rewrite much of the old
-    /// files. If it fails, so does the next write.
+    /// Frees the space of compacted entries in the background, since it may rewrite much of the old files. If it fails,
+    /// so does the next write.
     pub fn begin_purge(self: &Arc<Copy>) {
         let copy = self.clone();
         self.purger.give(move || {
@@ -268,8 +267,8 @@ impl Copy {
         }
     }
 
-    /// Fills an empty copy with the committed entries while `from` is still written to. `catch_up`
-    /// must follow, and copies anything that could not be read. Fails if this copy's drive fails.
+    /// Fills an empty copy with the committed entries while `from` is still written to. `catch_up` must follow, and
+    /// copies anything that could not be read. Fails if this copy's drive fails.
     pub fn take_committed(self: &Arc<Copy>, from: &Copy) -> Result<(), String> {
         let hard = HardState::parse_from_bytes(&from.get(key::HARD).unwrap_or_default()).map_err(|e| e.to_string())?;
         if let Some(first) = from.engine.first_index(LOG) {
@@ -328,6 +327,6 @@ impl Drop for Copy {
         self.ending.give_up();
         // SAFETY: `self` is going, so the engine is dropped once and not used again.
         let engine = unsafe { ManuallyDrop::take(&mut self.engine) };
-        self.thread.give(move || drop(engine)); // Closing can take as long as the drive pleases.
+        self.thread.give(move || drop(engine)); // Closing may block on the drive.
     }
 }

@@ -68,8 +68,7 @@ pub struct Driver {
     pub snapshots_sent: HashMap<u64, Instant>,
     /// The message whose snapshot is being fetched.
     pub fetching: Option<Message>,
-    /// The last snapshot offer that arrived meanwhile. Its sender awaits a response, and may be
-    /// another leader.
+    /// The last snapshot offer that arrived meanwhile. Its sender awaits a response, and may be another leader.
     pub offered: Option<Message>,
     pub snapshot_asked: bool,
     /// Proposed together, so that they travel together.
@@ -85,7 +84,7 @@ impl Driver {
     pub fn run(mut self) {
         let host = self.host.clone();
         let ended = catch_unwind(AssertUnwindSafe(|| self.serve()));
-        // Raft panics where its own promises are broken, such as by a log that has lost its tail.
+        // Raft panics if its invariants are broken, for example by a log that has lost its tail.
         let result = ended.unwrap_or_else(|payload| Err(panic_text(payload)));
         if let Err(why) = result {
             let mut status = self.status.lock().unwrap_or_else(|e| e.into_inner());
@@ -155,8 +154,7 @@ impl Driver {
                 let mut change = ConfChange::default();
                 change.set_change_type(kind);
                 change.node_id = member;
-                // Rejected while another change is pending. The caller checks the members and
-                // retries.
+                // Rejected while another change is pending. The caller checks the members and retries.
                 let _ = self.node.propose_conf_change(Vec::new(), change);
             }
             Input::Transfer(to) => self.node.transfer_leader(to),
@@ -248,11 +246,10 @@ impl Driver {
                 self.fetch(message);
                 return Ok(());
             }
-            // Drop it as if lost. Each heartbeat response lets the leader send beyond its in-flight
-            // limit.
+            // Drop it as if lost. Each heartbeat response lets the leader send beyond its in-flight limit.
             MessageType::MsgAppend if !message.entries.is_empty() && self.has_too_much_to_write() => return Ok(()),
-            // The proposer retries when it learns of the new leader. If it has stopped since, or
-            // rejoined as another member, newer writes may already have been acknowledged.
+            // The proposer retries when it learns of the new leader. If it has stopped since, or rejoined as another
+            // member, newer writes may already have been acknowledged.
             MessageType::MsgPropose
                 if self.node.raft.state != StateRole::Leader || self.node.raft.prs().get(message.from).is_none() =>
             {
@@ -260,8 +257,7 @@ impl Driver {
             }
             // Has this member stand for election at once, even before the first round of a start: see `round`.
             MessageType::MsgTimeoutNow => self.rounds()?,
-            // A leader's commit index never exceeds what this member acknowledged. Raft would
-            // panic.
+            // A leader's commit index never exceeds what this member acknowledged. Raft would panic.
             MessageType::MsgHeartbeat
                 if message.term >= self.node.raft.term && message.commit > self.node.raft.raft_log.last_index() =>
             {
@@ -276,9 +272,8 @@ impl Driver {
         Ok(())
     }
 
-    /// Members of different recovery generations ignore each other, or one would overwrite the
-    /// other's acknowledged entries. An empty log may adopt a later generation. Messages forwarded
-    /// to a leader have no term.
+    /// Members of different recovery generations ignore each other, or one would overwrite the other's acknowledged
+    /// entries. An empty log may adopt a later generation. Messages forwarded to a leader have no term.
     fn is_of_history(&self, term: u64) -> bool {
         let (theirs, own) = (history_of(term), history_of(self.node.raft.term));
         term == 0 || theirs == own || (theirs > own && self.node.store().last() == 0)
@@ -357,9 +352,8 @@ impl Driver {
         if !snapshot.is_empty() {
             return self.end_install(round);
         }
-        // The state may lag far behind, but Raft only needs to know which membership changes are in
-        // effect, and `commit` applied those. Before an election it would load all unapplied
-        // entries at once to search for more.
+        // The state may lag far behind, but Raft only needs to know which membership changes are in effect, and
+        // `commit` applied those. Before an election it would load all unapplied entries at once to search for more.
         self.node.advance_apply();
         if self.rounds.given == self.rounds.written && round.change.is_empty() {
             self.node.on_persist_ready(round.number);
@@ -375,8 +369,8 @@ impl Driver {
         Ok(())
     }
 
-    /// A leader sends messages without waiting for its drives, but must never reuse a term. A sole
-    /// voter sends no vote request, which would have persisted the term first.
+    /// A leader sends messages without waiting for its drives, but must never reuse a term. A sole voter sends no vote
+    /// request, which would have persisted the term first.
     fn write_own_term(&mut self, hard: Option<&HardState>) -> Result<(), String> {
         let known = self.node.store().hard.term;
         let Some(hard) = hard.filter(|hard| hard.term != known && self.node.raft.state == StateRole::Leader) else {
@@ -471,8 +465,8 @@ impl Driver {
         }
     }
 
-    /// 0 if no leader was seen recently. A learner never starts an election, so Raft would keep
-    /// reporting its last leader forever.
+    /// 0 if no leader was seen recently. A learner never starts an election, so Raft would keep reporting its last
+    /// leader forever.
     fn leader(&self) -> u64 {
         let raft = &self.node.raft;
         let leads = raft.state == StateRole::Leader;

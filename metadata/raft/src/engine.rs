@@ -92,9 +92,8 @@ impl Engine {
         })
     }
 
-    /// Creates a member's log. Without voters, it waits to receive everything. With voters, it is a
-    /// founding member whose log starts after the agreed entry `index`. The upper half of `member`
-    /// is the new recovery generation.
+    /// Creates a member's log. Without voters, it waits to receive everything. With voters, it is a founding member
+    /// whose log starts after the agreed entry `index`. The upper half of `member` is the new recovery generation.
     pub fn begin(&self, member: u64, voters: Vec<u64>, index: u64) -> Result<(), String> {
         let mut change = Change::default();
         change.puts.push((key::MEMBER, member.to_le_bytes().to_vec()));
@@ -118,9 +117,9 @@ impl Engine {
         self.copies.write(change, true)
     }
 
-    /// Uses a new member id from this start on, which is not bound by the old member's possibly
-    /// lost votes and acknowledgements. The id is persisted once the cluster admits it. Until then,
-    /// a later start may still resume as the old member.
+    /// Uses a new member id from this start on, which is not bound by the old member's possibly lost votes and
+    /// acknowledgements. The id is persisted once the cluster admits it. Until then, a later start may still resume as
+    /// the old member.
     pub fn renumber(&self, member: u64) {
         self.renumbered.store(member, Ordering::Relaxed);
     }
@@ -135,10 +134,10 @@ impl Engine {
         })
     }
 
-    /// Makes this member the only one, and commits its entire log, acknowledged or not. Membership
-    /// changes in the log are skipped, being older than this one. `data` is appended in the same
-    /// write, so that no start can miss it. Begins a recovery generation later than that of the
-    /// other members, which may return. `seconds` is the current time.
+    /// Makes this member the only one, and commits its entire log, acknowledged or not. Membership changes in the log
+    /// are skipped, being older than this one. `data` is appended in the same write, so that no start can miss it.
+    /// Begins a recovery generation later than that of the other members, which may return. `seconds` is the current
+    /// time.
     pub fn stand_alone(&self, seconds: u64, data: Bytes) -> Result<(), String> {
         let found = self.recovered()?;
         if found.member == 0 || found.last == 0 {

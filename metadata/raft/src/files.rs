@@ -59,8 +59,8 @@ impl Ending {
         self.0.store(CLOSED, Ordering::Release);
     }
 
-    /// Has no effect after `close`. Later changes to the files are skipped and report success: they
-    /// would fail, or modify files that the copy no longer owns.
+    /// Has no effect after `close`. Later changes to the files are skipped and report success: they would fail, or
+    /// modify files that the copy no longer owns.
     pub fn give_up(&self) {
         let _ = self
             .0

@@ -20,7 +20,7 @@ pub struct Committed<'a> {
 pub trait Host: DriveEvents {
     /// In order, each once. On a thread of its own; may wait.
     fn committed(&self, entries: &[Committed]);
-    /// Replace the state by the snapshot that was fetched last. Like `committed`. Whether that was done.
+    /// Replaces the state with the last fetched snapshot, and returns whether that succeeded. Called like `committed`.
     fn install(&self, index: u64) -> bool;
     /// All writes acknowledged before the request are at or below `index`.
     fn read_ready(&self, request: u64, index: u64);

@@ -9,8 +9,8 @@ use raft::StateRole;
 use crate::driver::Driver;
 use crate::store::UNWRITTEN_BYTES_MAX;
 
-/// How far a leader's drives may lag. It accepts proposals until the backlog is too large, and
-/// proposers time out after ten seconds.
+/// How far a leader's drives may lag. It accepts proposals until the backlog is too large, and proposers time out after
+/// ten seconds.
 const LEADER_LAG_MAX: Duration = Duration::from_secs(3);
 
 /// With more rounds waiting for the drives, heartbeat responses are dropped.
@@ -56,8 +56,8 @@ impl Driver {
         taken + self.node.store().unwritten_bytes() > UNWRITTEN_BYTES_MAX
     }
 
-    /// Like all follower messages, heartbeat responses wait for the drives, so they accumulate.
-    /// Raft treats dropped ones as lost.
+    /// Like all follower messages, heartbeat responses wait for the drives, so they accumulate. Raft treats dropped
+    /// ones as lost.
     pub fn drop_late_answers(&mut self) {
         if self.rounds.under_way.len() > UNDER_WAY_MAX {
             let messages = &mut self.node.raft.msgs;

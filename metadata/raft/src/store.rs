@@ -13,9 +13,9 @@ use crate::copies::Copies;
 
 /// Entries kept in memory for followers, beside those that are not written yet.
 const CACHE_BYTES_MAX: usize = 16 << 20;
-/// The limit on entries accepted but not yet written. Other nodes can commit without this node's
-/// slower drives. Beyond the limit, a leader rejects proposals and a follower drops entries. It
-/// equals two seconds of peak small-object traffic.
+/// The limit on entries accepted but not yet written. Other nodes can commit without this node's slower drives. Beyond
+/// the limit, a leader rejects proposals and a follower drops entries. It equals two seconds of peak small-object
+/// traffic.
 pub const UNWRITTEN_BYTES_MAX: usize = 64 << 20;
 
 pub struct Store {
@@ -46,8 +46,8 @@ pub fn load<M: Message>(copies: &Copies, key: &[u8]) -> Result<Option<M>, String
     }
 }
 
-/// A term's upper half is its recovery generation: the time in seconds of the last forced
-/// membership change or restore, or 0 if there was none.
+/// A term's upper half is its recovery generation: the time in seconds of the last forced membership change or restore,
+/// or 0 if there was none.
 pub fn history_of(term: u64) -> u64 {
     term >> 32
 }
@@ -173,8 +173,7 @@ impl Store {
             ..Default::default()
         };
         change.put(key::BASE, &self.base)?;
-        // While a file has the latest value of any key, raft-engine keeps it and rewrites later
-        // files.
+        // While a file has the latest value of any key, raft-engine keeps it and rewrites later files.
         change.put(key::MEMBERS, &self.members_row())?;
         change
             .puts

@@ -1,5 +1,5 @@
-//! Notifies proposers and readers of a commit immediately. Other members learn of it with the next
-//! append or heartbeat, which saves two messages per member and commit.
+//! Notifies proposers and readers of a commit immediately. Other members learn of it with the next append or heartbeat,
+//! which saves two messages per member and commit.
 
 use std::collections::HashMap;
 

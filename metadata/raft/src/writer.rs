@@ -73,8 +73,7 @@ impl Writer {
         }
     }
 
-    /// Writes the round together with the rounds queued behind it. `next` receives the first job
-    /// that did not fit.
+    /// Writes the round together with the rounds queued behind it. `next` receives the first job that did not fit.
     fn write(&self, mut round: Round, next: &mut Option<Job>) -> Result<(), String> {
         let bytes = |round: &Round| round.change.entries.iter().map(|entry| entry.data.len()).sum::<usize>();
         let mut total = bytes(&round);

@@ -6,7 +6,7 @@
 
 namespace firn {
 
-/// A certificate authority in a folder of its own, and what it signs for nodes. The folder goes with it.
+/// A certificate authority and its node certificates, in a folder that the destructor removes.
 class Authority {
  public:
   explicit Authority(const std::string& name);

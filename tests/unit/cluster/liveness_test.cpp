@@ -72,7 +72,7 @@ TEST(Liveness, HasANodeRepairWhatItsDrivesLackWhileItReachesAllThatAreWell) {
   hello.unreached = {NodeId{3}};
   liveness.heard(hello, kStart);
   EXPECT_FALSE(liveness.repairs(NodeId{2}, kStart));
-  const auto later = kStart + Liveness::kSilenceMax;  // Nobody hears node 3 any more.
+  const auto later = kStart + Liveness::kSilenceMax;  // Node 3 has gone silent.
   liveness.heard(hello, later);
   EXPECT_TRUE(liveness.repairs(NodeId{2}, later));
 }
@@ -83,7 +83,7 @@ TEST(Liveness, RecordsHowLargeADriveIsWithTheChangeThatPutsItIn) {
   map.drives[4].out = true;
   auto hello = serving(3);
   hello.drives[0].capacity_bytes = 4ULL << 40;
-  hello.drives[1].capacity_bytes = 0;  // Not said.
+  hello.drives[1].capacity_bytes = 0;  // Not reported.
   liveness.heard(hello, kStart);
   const auto changes = liveness.changes(map, kStart);
   EXPECT_THAT(changes.in, ElementsAre(DriveIndex{4}));

@@ -276,7 +276,7 @@ struct LeavingBehind : Moving {
     ASSERT_TRUE(cluster.put(extent_id(1), volume::testing::some_bytes(100'000, 1)));
     own_source = cluster.shared_drive(kFrom.value);
   }
-  /// Once what moves has moved, the mover walks over what it left, and flushes the drive's index at the end.
+  /// After the move, the mover scans the leftovers, and finally flushes the drive's index.
   void let_it_walk() {
     ASSERT_TRUE(eventually([this] { return moved() && own_source->index_syncs() > 0; }));
     run(mover.stop());

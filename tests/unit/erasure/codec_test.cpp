@@ -172,7 +172,7 @@ TEST(Codec, NeedsNoMemoryForShardsItDoesNotUse) {
   Bytes rebuilt(512);
   std::vector<MutableBytes> shards(6);
   for (const std::size_t i : {0U, 2U, 3U, 5U}) shards[i] = original[i];
-  shards[1] = rebuilt;  // Shard 4 is lost as well, and nobody asks for it.
+  shards[1] = rebuilt;  // Shard 4 is lost too, but not requested.
   ASSERT_TRUE(codec.rebuild(0b101101, 0b000010, shards));
   EXPECT_EQ(rebuilt, original[1]);
 }

@@ -13,7 +13,7 @@ struct BudgetedNode {
     budget.update(sample.time);
   }
 
-  /// The budget after a second in which so many cores were available, and so many served requests.
+  /// The budget after a second with `available` cores, of which `serving` served requests.
   std::uint32_t after(int available, int serving) {
     sample.time += std::chrono::seconds(1);
     sample.available += std::chrono::seconds(available);

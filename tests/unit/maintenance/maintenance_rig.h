@@ -38,7 +38,7 @@ class GarbageMetadata final : public FakeMetadata {
   std::function<SetEpoch(SetId)> set_epoch;
   /// Run once, when an entry of the free queue is about to be dropped.
   std::function<void()> before_drop;
-  /// So many records of missing shards are refused.
+  /// How many attempts to mark shards as missing are rejected.
   std::atomic<int> refused_marks{0};
   /// Run once, when a shard is about to be recorded good.
   std::function<void()> before_mark_good;
@@ -95,7 +95,7 @@ struct MaintenanceRig {
   void start_job(jobs::Runner& on, const jobs::Job& job);
   /// Writes an extent that somebody holds.
   volume::WrittenExtent put(ExtentId id, std::size_t bytes);
-  /// Writes one that nobody holds.
+  /// Writes an unreferenced extent.
   volume::WrittenExtent orphan(ExtentId id, std::size_t bytes);
   /// Records of the extent, on all drives together.
   std::size_t records(ExtentId extent);

@@ -219,7 +219,7 @@ TEST_F(Repairing, ComesToTheOthersThoughTheMostEndangeredCantBeRebuilt) {
   for (const std::uint64_t counter : {3, 4, 5}) put_short_of(0b000001, counter);
   start();
   EXPECT_TRUE(eventually([&] {
-    clock.steady_ms += 60'000;  // It is always time to look for the most endangered again.
+    clock.steady_ms += 60'000;  // Makes a rescan for the most endangered extents always due.
     return metadata.made_whole().size() == 4;
   }));
   EXPECT_EQ(metadata.missing(lost.id), 0b011U);

@@ -65,7 +65,7 @@ namespace fs = std::filesystem;
 class ClusterDrives : public testing::Test {
  protected:
   ClusterDrives() : cluster_(1) {
-    cluster_.options.local.flush_at_stop = false;  // So that what is acknowledged is in the log alone.
+    cluster_.options.local.flush_at_stop = false;  // Keeps acknowledged writes only in the log.
     cluster_.begin(1);
   }
 
@@ -333,7 +333,7 @@ TEST_F(ClusterDrives, DrivesOfAnotherNodeAreRefused) {
   EXPECT_EQ(other.start(2).code(), Errc::invalid_argument);
 }
 
-/// The first look of a wiped node's new state in its place fails on both drives, as if the process ended there.
+/// The first installation of a wiped node's snapshot fails on both drives, as if the process had crashed there.
 TEST(ClusterSnapshot, ThatWasCutShortIsPutInPlaceByTheNextStart) {
   TestCluster cluster(3);
   cluster.options.entries_kept = 10;

@@ -61,8 +61,8 @@ TEST_F(LateProposal, IsNotHandedOnByALeaderThatWas) {
   expect_new();
 }
 
-/// The newest log of node 3 is on a drive that is missing when it starts again, and the other drive's is old. Node 2
-/// lacks what was written since, too.
+/// Node 3 restarts without the drive that has its newest log, and its other drive is stale. Node 2 is missing the later
+/// writes too.
 class OldLog : public testing::Test {
  protected:
   OldLog() : cluster_(3) {
@@ -103,7 +103,7 @@ TEST_F(OldLog, GivesNoVoteUntilTheOthersHaveBroughtItUpToDate) {
   expect_no_leader();
   ASSERT_TRUE(cluster_.start(1));
   expect_all();
-  // It is the newest now, whatever the missing drive says.
+  // It now supersedes the missing drive's record.
   EXPECT_TRUE(cluster_.wait_until([this] { return cluster_.node(3).status().log_set > UINT32_MAX; }));
   EXPECT_TRUE(cluster_.wait_until([this] { return cluster_.voters() == 3; }));
   cluster_.missing_drives.clear();

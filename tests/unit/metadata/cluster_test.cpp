@@ -310,8 +310,7 @@ TEST(Cluster, DropsWhatADeletedBucketHeldThoughWhoDeletedItIsGone) {
   }
   for (std::thread& writer : writers) writer.join();
   ASSERT_GT(made, 1'000);
-  // The next command of its sweep comes after the answer to the first, which is still on its way when the node is cut
-  // off.
+  // The sweep's next command waits for the response to the first, which is in flight when the node is partitioned.
   cluster.network().disturb(0, std::chrono::milliseconds(50));
   ASSERT_TRUE(cluster.run(cluster.client(other).delete_bucket("deleted")));
   cluster.network().cut_off(NodeId{other}, 3);
@@ -324,7 +323,7 @@ TEST(Cluster, DropsWhatADeletedBucketHeldThoughWhoDeletedItIsGone) {
 
 TEST(Cluster, HandsLeadershipOverWithoutALostWrite) {
   TestCluster cluster(3);
-  cluster.options.election_ticks = 50;  // After so long Raft forgets whom it was to hand over to.
+  cluster.options.election_ticks = 50;  // Raft aborts a leadership transfer after this long.
   cluster.begin(3);
   const std::uint32_t first = cluster.leader();
   const std::uint32_t next = first % 3 + 1;

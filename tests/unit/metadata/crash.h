@@ -16,7 +16,7 @@ struct CrashPlan {
   std::string point;        ///< A named crash point, or nothing.
   unsigned hit = 1;         ///< At which of its hits.
   unsigned kill_after = 0;  ///< Acknowledgements until it is killed from outside; 0: never.
-  unsigned puts_max = 400;  ///< Ends by itself after so many.
+  unsigned puts_max = 400;  ///< The process exits after this many puts.
   std::uint64_t seed = 0;
   std::function<void(TestNode&, unsigned put)> before_put;  ///< Called in the other process.
 };

@@ -8,7 +8,7 @@
 #include "machine.h"
 #include "test_node.h"
 
-/// Drives that go, come back, and lie.
+/// Tests drives that disappear, return, and return wrong data.
 namespace firn::metadata {
 namespace {
 

@@ -47,7 +47,7 @@ class ForcedGroups : public testing::Test {
 
   fs::path kept(std::uint16_t drive) { return cluster_.drive(0, drive); }  // Belongs to no node.
   void stop_survivor() {
-    for (const GroupId group : {GroupId{0}, GroupId{1}}) {  // With all that was acknowledged.
+    for (const GroupId group : {GroupId{0}, GroupId{1}}) {  // Includes all acknowledged writes.
       EXPECT_TRUE(cluster_.run(cluster_.node(kSurvivor).groups().at(group.value)->client().list_buckets("", "", 1)));
     }
     cluster_.stop(kSurvivor);

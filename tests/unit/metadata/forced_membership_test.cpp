@@ -87,7 +87,7 @@ TEST_F(ForcedMembership, GivesOutNothingThatTheLostMajorityGaveOut) {
   lose_the_others_and_force();
   start();
 
-  // The first thing asked of it already is beyond what was lost.
+  // Even the first ids that it issues are beyond the lost ones.
   EXPECT_GT(register_gateway(kSurvivor, 2).value, lost_lease.value);
   EXPECT_GT(make_bucket(kSurvivor, "new").value, lost_bucket.value);
   EXPECT_GT(map_of(kSurvivor).version, 2u);

@@ -16,8 +16,8 @@ TEST(Gatekeeper, LetsNobodyInOnceClosed) {
   EXPECT_FALSE(Gatekeeper::Pass(gate));
 }
 
-/// Half the rounds close while somebody is inside. That the last to leave touches nothing afterwards is for the
-/// sanitizers to say.
+/// Half the rounds close while a pass is held. The sanitizers check that the last holder does not touch the gate
+/// afterwards.
 TEST(Gatekeeper, MayGoAsSoonAsItHasClosed) {
   for (int round = 0; round < 200; ++round) {
     auto gate = std::make_unique<Gatekeeper>();

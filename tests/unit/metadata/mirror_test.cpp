@@ -339,7 +339,7 @@ TEST(Copies, AreGivenUpOnlyWhereAnotherAnswers) {
 }
 
 TEST(PosixFile, GivesWhatIsInThePageCacheWithoutADrive) {
-  const fs::path path = fs::current_path() / "read-cached";  // The other folders lie in memory, where this is refused.
+  const fs::path path = fs::current_path() / "read-cached";  // The other folders are in memory, which rejects this.
   PosixFile file = *PosixFile::open(path, O_RDWR | O_CREAT | O_TRUNC);
   fs::remove(path);
   ASSERT_TRUE(file.write_all(0, as_bytes("just written")));

@@ -10,9 +10,9 @@
 #include "machine.h"
 #include "reference.h"
 
-/// Random commands on apply and on the reference: they must agree on every answer and on everything that can be asked.
-/// A failure prints its seed (FIRN_TEST_SEED repeats it) and the fewest steps that still fail. FIRN_MODEL_SEEDS says
-/// how many seeds are run, from that one or any: 2,500 are a million commands, and take a minute or two.
+/// Runs random commands on apply and on the reference, which must agree on every result and query. A failure prints its
+/// seed (FIRN_TEST_SEED repeats it) and a minimal list of steps. FIRN_MODEL_SEEDS sets the number of seeds: 2,500 are a
+/// million commands, and take a minute or two.
 namespace firn::metadata {
 namespace {
 
@@ -34,7 +34,7 @@ class Run {
 
   const Machine& machine() const { return machine_; }
 
-  /// Runs the step, and tells what then differs.
+  /// Runs the step, and returns any difference.
   std::string step(const Step& step) {
     const Operation operation = build(step);
     std::string difference = apply(operation);

@@ -67,7 +67,7 @@ class Members : public testing::Test {
     for (const auto& member : all_) firn_raft_close(std::exchange(member->raft, nullptr));
   }
 
-  /// Begins with `count` voters on two drives each, of which the first `started` are there, and the first is to lead.
+  /// Creates `count` voters with two drives each, and starts the first `started`. The first becomes leader.
   void begin(std::uint64_t count, std::uint64_t started) {
     std::vector<std::uint64_t> voters;
     for (std::uint64_t id = 1; id <= count; ++id) voters.push_back(id);

@@ -198,7 +198,7 @@ class LaggingState : public testing::Test {
     return taken_.size();
   }
 
-  /// Waits until the log fails, and says why: a test that does not ask must not see it fail.
+  /// Waits until the log fails, and returns the reason. A failure is an error in a test that does not call this.
   std::string failure() {
     wait_for([&] {
       const std::lock_guard lock(mutex_);
@@ -293,7 +293,7 @@ TEST_F(LaggingState, IsNotLookedThroughBeforeAnElection) {
 }
 
 TEST_F(LaggingState, IsNotLookedThroughWhenLeadershipIsHandedOverRightAfterAStart) {
-  restart_after_a_change_of_members(1h);  // No tick comes before the message, and no election by itself.
+  restart_after_a_change_of_members(1h);  // No tick, and so no election, precedes the message.
   // MsgTimeoutNow (14) to member 1 from 2, in term 9, as eraftpb.proto numbers the fields.
   constexpr std::uint8_t kTakeOver[] = {1 << 3, 14, 2 << 3, 1, 3 << 3, 2, 4 << 3, 9};
   firn_raft_receive(raft_, {kTakeOver, sizeof kTakeOver});

@@ -33,7 +33,7 @@ class TestNetwork {
   void heal();
   /// Drops `lost_of_thousand` of every 1,000 messages, and delays the others by up to `delay`.
   void disturb(unsigned lost_of_thousand, std::chrono::milliseconds delay);
-  /// While they are held, snapshots are asked for, and no byte of them comes.
+  /// While held, snapshot requests receive no bytes.
   void hold_snapshots(bool held) { snapshots_held_ = held; }
   /// While they are held, what the node proposes to a leader gets no further.
   void hold_proposals(NodeId from, bool held);
@@ -50,7 +50,7 @@ class TestNetwork {
  private:
   friend class TestTransport;
   struct Place {
-    std::shared_mutex use;  ///< Held alone by who takes the endpoint away.
+    std::shared_mutex use;  ///< Locked exclusively to detach the endpoint.
     RaftEndpoint* endpoint = nullptr;
   };
   struct Letter {

@@ -14,7 +14,7 @@ namespace {
 namespace fs = std::filesystem;
 using State = Changeover::State;
 
-/// Three drives whose metadata says what it is.
+/// Three drives whose metadata is labelled with its kind.
 class ChangeoverOfAMachine : public ::testing::Test {
  protected:
   ChangeoverOfAMachine() {

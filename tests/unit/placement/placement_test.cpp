@@ -143,7 +143,7 @@ TEST(Placement, MakesEveryDriveThePeerOfEveryOtherNodesDrives) {
       for (const auto b : set) peers[a.value].insert(b.value);
     }
   }
-  // Itself and the others but two at most: what one drive lost is read from nearly all.
+  // Each drive shares sets with all but at most two others, so a rebuild reads from nearly all.
   for (const auto& [drive, others] : peers) EXPECT_GE(others.size(), 14u) << drive;
 }
 

@@ -89,7 +89,7 @@ TEST_F(SlowClient, IsCutWhenItStopsBetweenRequests) {
   ASSERT_TRUE(client.receive());
   let_pass(limits::kIdleDeadline / 2);
   client.send(get("/b/3"));
-  ASSERT_TRUE(client.receive());  // In time: the wait begins anew.
+  ASSERT_TRUE(client.receive());  // In time, so the timeout restarts.
   expect_cut(client);
 }
 
@@ -125,7 +125,7 @@ TEST_F(SlowClient, IsCutWhenItDoesNotTakeItsAnswer) {
   client.send(get("/b/100000000"));
   pollfd readable{client.descriptor(), POLLIN, 0};
   ASSERT_EQ(::poll(&readable, 1, -1), 1);
-  let_pass(limits::kReaderPatience - 10s);  // It may be at work on what it has read.
+  let_pass(limits::kReaderPatience - 10s);  // The client may be processing its data.
   EXPECT_EQ(server_.connections(), 1U);
   std::size_t connections = 1;
   while (connections > 0) {

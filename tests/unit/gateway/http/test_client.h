@@ -26,7 +26,7 @@ class Client {
   /// False when the peer has closed.
   virtual bool send(std::string_view bytes);
   void end_sending();
-  /// The next answer; nothing if the connection ends before it does. `head_only`: it answers a HEAD.
+  /// The next response, or nothing if the connection ends first. `head_only`: the request was a HEAD.
   std::optional<Answer> receive(bool head_only = false);
   /// Everything up to the end of the connection.
   std::string receive_all();

@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t kNever = static_cast<std::size_t>(-1);
 
-/// Bytes that tell their own place.
+/// Content that depends on its offset.
 char content_at(std::size_t at) { return static_cast<char>('a' + at % 23); }
 
 class CountedBody final : public ReplyBody {

@@ -77,7 +77,7 @@ class TestServer {
   /// Returns when an operation is at work that may take long. One server at a time has such.
   void await_slow();
   void finish_slow();
-  /// Asked whether it is ready, it says so once in a turn of its thread's event loop.
+  /// Makes the readiness check succeed once per turn of its thread's event loop.
   void be_ready_once_a_turn();
   /// Looks at the deadlines as the timer would, and returns when that is done.
   void sweep();

@@ -275,7 +275,7 @@ Task<ListPage> FakeMetadata::list_objects(ListQuery query) {
   co_return page;
 }
 
-// Leases, and what no gateway asks for.
+// Leases, and the calls that no gateway makes.
 
 Task<LeaseId> FakeMetadata::register_gateway(const Uuid&) {
   if (group_count == 1) open_leases_.clear();  // One group's registration closes none of another's.

@@ -31,7 +31,7 @@ class FakeMetadata : public metadata::Client {
   std::uint32_t feature_level = 2;  ///< For typed commands and queries, which run the real apply.
   UnixMs now_ms = 1'770'000'000'123;
 
-  /// Does what a put by somebody else does, at once.
+  /// Applies another client's put immediately.
   void put_now(BucketId bucket, const std::string& key, const std::string& inline_bytes);
 
   std::uint16_t groups() const override { return group_count; }

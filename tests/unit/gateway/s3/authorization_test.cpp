@@ -64,7 +64,7 @@ TEST_F(Authorization, PrecedesEveryOperationOfTheTable) {
 TEST_F(Authorization, AsksTheExternalAuthorizerAboutEveryOperationOfTheTable) {
   authorizer.denies = [](const std::string&) { return true; };
   for (const Operation& operation : gateway::operations()) {
-    if (operation.unauthenticated || operation.name == "DeleteObjects") continue;  // That one asks for each key.
+    if (operation.unauthenticated || operation.name == "DeleteObjects") continue;  // DeleteObjects checks each key.
     authorizer.asked.clear();
     EXPECT_EQ(request(operation).status, 403U) << operation.name;
     const char* const resource = operation.scope == Scope::service  ? " /"

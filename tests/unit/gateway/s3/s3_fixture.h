@@ -78,7 +78,7 @@ struct S3Fixture : ::testing::Test {
   Answer send(const std::string& line, const Headers& headers = {}, const std::string& body = {});
   /// A digest header that DeleteObjects wants.
   static Headers with_md5(const std::string& body);
-  /// Sends a whole small multipart upload; returns the complete's answer.
+  /// Performs a small multipart upload, and returns the response to its completion.
   Answer multipart(const std::string& path, const std::vector<std::string>& parts, const Headers& create_headers = {});
   std::string start_upload(const std::string& path, const Headers& headers = {});
 

@@ -206,7 +206,7 @@ TEST(Messages, DoNotComeAfterDetach) {
   ASSERT_TRUE(eventually([&] { return two.listener().messages(kOne).size() == 1; }));
   two.transport().detach();
   one.transport().send(kTwo, "nobody hears this");
-  // The stream is in order: when the next is heard, the one before has come and gone.
+  // The stream is ordered: once the next message arrives, the previous one has been dropped.
   ASSERT_TRUE(one.hello(kTwo, "x"));
   two.transport().attach(two.listener());
   ASSERT_TRUE(eventually([&] {

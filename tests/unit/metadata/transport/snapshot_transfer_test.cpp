@@ -84,7 +84,7 @@ TEST_F(SnapshotTransfer, EndsWithTheFailureOfItsSink) {
   expect_whole(again);
 }
 
-/// Never comes to its end, however late a busy machine does what the test wants amid it.
+/// Never ends, so the test can interrupt it however slow the machine is.
 class EndlessSnapshot final : public SnapshotSource {
  public:
   const std::vector<SnapshotFile>& files() const override { return files_; }

@@ -28,7 +28,7 @@ class MemorySnapshot final : public SnapshotSource {
   std::vector<std::string> contents_;
 };
 
-/// Keeps what it is given; fails after so many bytes.
+/// Stores the received bytes, and fails after a configured count.
 class MemorySink final : public SnapshotSink {
  public:
   Result<> begin_file(const SnapshotFile& file) override;

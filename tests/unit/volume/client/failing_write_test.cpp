@@ -12,7 +12,7 @@ namespace failing_write_test {
 
 constexpr std::size_t kMiB = 1U << 20;
 
-/// So that a test in which no map comes need not wait for seconds.
+/// Keeps tests in which no new map arrives fast.
 constexpr Client::Options kShortFenceWait{.fence_wait = std::chrono::milliseconds(20)};
 
 class FailingWrite : public ::testing::TestWithParam<std::size_t> {};  // Lengths: one small, one of many stripes.

@@ -116,7 +116,7 @@ TEST(SlowDrive, IsWaitedForWhenTooFewOthersAreLeft) {
   for (const std::size_t drive : {4U, 5U}) cluster.drive(drive).forget_all();
   cluster.drive(0).hang_reads();
   auto reading = cluster.start(get_parts(cluster.client(), {whole(*written)}));
-  // Both parity drives are asked, to no avail, before the slow one answers.
+  // Both parity drives are read, without success, before the slow drive responds.
   while (cluster.drive(5).reads() == 0) std::this_thread::yield();
   cluster.drive(0).release_reads();
   EXPECT_EQ(*reading.get(), bytes);

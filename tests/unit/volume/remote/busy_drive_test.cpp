@@ -17,7 +17,7 @@ using std::chrono::milliseconds;
 constexpr std::uint32_t kSmall = 8 << 10;
 constexpr std::uint64_t kPlenty = 64 << 20;
 
-/// Appends of whole records to a drive, begun at once.
+/// Concurrent appends of full records to one drive.
 class Appends {
  public:
   Appends(RemoteRig& rig, const std::shared_ptr<DriveService>& drive, std::uint64_t count) : memory_(count) {
@@ -155,7 +155,7 @@ TEST(RemotePeer, IsNotTakenForLostWhileALongFrameIsOnItsWay) {
   RemoteRig rig(options);
   const auto drive = rig.drive();
   ASSERT_TRUE(rig.append(key_of(1), kChunkBytesMax));
-  // A record takes 4.9 seconds. One goes there while the other comes, over a connection of its own.
+  // A record takes 4.9 seconds. One is sent while the other is received, over separate connections.
   rig.relay().delay(milliseconds(75));
   Buffer memory;
   auto append = rig.begin(drive->append(test_append(key_of(2), kChunkBytesMax, memory)), 1);

@@ -20,7 +20,7 @@ namespace asio = boost::asio;
 using asio::ip::tcp;
 using wire::TlsFiles;
 
-/// Between two nodes, with a certificate that their authority signed: speaks TLS with each, and hands on what they say.
+/// A man in the middle with a certificate from the nodes' CA. Terminates TLS with each node, and relays their traffic.
 ///
 /// Threads: its own.
 class ManInTheMiddle {

@@ -275,7 +275,7 @@ class Stranger {
     boost::system::error_code ignored;
     boost::asio::write(socket_, boost::asio::buffer(bytes.data(), bytes.size()), ignored);
   }
-  /// All that the server says until it ends the connection.
+  /// Reads until the server closes the connection.
   std::string hear() {
     std::string heard;
     std::array<char, 4096> bytes;

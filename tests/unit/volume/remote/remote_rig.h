@@ -139,7 +139,7 @@ class RemoteRig {
     return begin_on(runtime_.io(thread % runtime_.io_threads()), std::move(task));
   }
   Result<> append(const RecordKey& key, std::uint32_t stored_bytes);
-  /// Success: the record is there, whole and as appended.
+  /// Succeeds if the record exists and matches the appended one.
   Result<> check(const RecordKey& key, std::uint32_t stored_bytes);
 
  private:

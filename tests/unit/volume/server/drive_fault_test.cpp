@@ -75,7 +75,7 @@ class HangingIndex : public ::testing::Test {
   ~HangingIndex() override {
     rig.hang_index(false);
     (void)rig.stop();
-    // Free once the last question was answered, though nobody waits for it.
+    // The lock is released once the last abandoned call completes.
     const std::string lock = std::string(DriveRig::kDirectory) + "/" + kLockFile;
     EXPECT_TRUE(rig.eventually([&] { return bool(rig.run(rig.disk().lock(lock))); }));
   }

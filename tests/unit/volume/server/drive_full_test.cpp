@@ -170,7 +170,7 @@ TEST(FullLocalDrive, LosesNothingWhereSpaceComesAndGoes) {
     ASSERT_NO_FATAL_FAILURE(life.go_on(300));
     ASSERT_FALSE(rig.drive().fenced());
     if (round % 2 == 0) {
-      // Not told to be durable, a removal may be forgotten.
+      // A removal that was not confirmed as durable may be lost.
       life.removed.clear();
       life.appended.clear();
       rig.crash();

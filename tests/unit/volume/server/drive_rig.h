@@ -75,7 +75,7 @@ class DriveRig {
 
   Result<> append(const RecordKey& key, std::uint32_t stored_bytes);
   Result<> append_and_sync(const RecordKey& key, std::uint32_t stored_bytes);
-  /// Success: the record is there, whole and as appended.
+  /// Succeeds if the record exists and matches the appended one.
   Result<> check(const RecordKey& key, std::uint32_t stored_bytes);
   /// Where the record lies: its segment's path and its offset, found by reading the disk.
   struct Place {

@@ -400,7 +400,7 @@ TEST(DriveRewrite, LeavesASegmentWithADamagedRecordAloneUntilItIsRepaired) {
   EXPECT_TRUE(rig.eventually([&rig] { return !rig.damaged().empty(); }));
   EXPECT_EQ(rig.damaged()[0].key, key_of(0));
   EXPECT_EQ(rig.drive().stats().segments_recycled, 0U);
-  // Repair brings the record anew; what is left of the segment is dead.
+  // Repair appends the record again, which leaves the segment without live records.
   ASSERT_TRUE(rig.append_and_sync(key_of(0), kLarge));
   ASSERT_TRUE(rig.run(rig.drive().remove(extents(7, 8))));
   EXPECT_TRUE(rig.eventually([&rig] { return rig.drive().stats().segments_recycled >= 1; }));

@@ -80,7 +80,7 @@ class SimFile final : public DiskFile {
       file_->dirty.clear();
       file_->synced.size_bytes = file_->now.size_bytes;
     }
-    // Synced, but the answer takes its time: what others write meanwhile is not covered.
+    // The sync is done, but completes later. It does not cover writes made meanwhile.
     co_return co_await disk_.turn();
   }
 

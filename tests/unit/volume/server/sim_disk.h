@@ -60,8 +60,8 @@ class SimDisk final : public Disk {
   void clear_injections();
   /// From the nth change (write, sync, name) from now on the power is off: nothing more happens, every call fails.
   void cut_power_after(std::uint64_t changes);
-  /// The power goes, if it has not yet: of each page written but not synced, the drive kept all, nothing, or some
-  /// sectors. Then it comes back; files opened before are dead.
+  /// Simulates a power loss and a restart. Each unsynced page keeps all, none or some of its sectors. Files opened
+  /// earlier become invalid.
   void crash();
   /// The process dies: everything written stays.
   void kill_process();
