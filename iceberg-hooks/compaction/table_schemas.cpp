@@ -214,7 +214,13 @@ std::string describe_for_worker(const TableMetadata& table, const Limits* limits
        {"format-version", "schemas", "current-schema-id", "partition-specs", "sort-orders", "default-sort-order-id"}) {
     description[name] = table.json().at(name);
   }
-  json::object properties = child(table.json(), "properties");
+  // The worker reads no others. A writer may change one with each commit, which would outdate the shares of a job.
+  json::object properties;
+  for (const auto& [name, value] : child(table.json(), "properties")) {
+    if (name.starts_with("write.") || name.starts_with("schema.") || name.starts_with("encryption.")) {
+      properties[name] = value;
+    }
+  }
   if (limits != nullptr && limits->order) {
     description["sort-orders"].emplace_array().push_back(
         json::object{{"order-id", 1}, {"fields", limits->order->fields}});

@@ -63,6 +63,12 @@ def test_all_nodes_work_on_one_table_and_one_commits(backlog):
     assert min(shares) > 0 and sum(shares) == pytest.approx(1)
 
 
+def test_a_writer_s_own_property_does_not_end_the_sharing(backlog):
+    backlog.table.update({"action": "set-properties", "updates": {"watermark": "1"}})
+    assert backlog.finish(backlog.cluster.nodes)["counts"].get("shares_repeated", 0) == 0
+    assert not any("cannot compact a share" in node.log_tail(1000) for node in backlog.others)
+
+
 @pytest.mark.parametrize("role", ["committer", "other", "leader"])
 def test_kill_9_loses_no_row_and_leaks_no_file(backlog, role):
     cluster = backlog.cluster
