@@ -19,6 +19,7 @@ from scans.loads import BUCKET, MIX, NODES
 from tables import inputs
 
 RUN = {"count": 10**9, "time-max": "8s"}
+WARM_UP = {"time-max": "2s"}
 WAIT_SECONDS = 900
 TABLE_FILES, ROWS_PER_FILE = 24, 300_000
 
@@ -31,6 +32,8 @@ class Cluster:
         self.first.host, self.first.port = clusters.HOST, nodes.base
 
     def scan(self) -> Json:
+        """After a warm-up, because restarted nodes must first allocate their buffers and connect."""
+        self.load.must(self.nodes, BUCKET, **(self.options | WARM_UP))
         summary = self.load.must(self.nodes, BUCKET, **self.options)
         return {name: summary[name] for name in ("operations", "p50_ms", "p99_ms")}
 
