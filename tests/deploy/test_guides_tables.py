@@ -88,9 +88,11 @@ def test_make_a_table_fast(start_server, tmp_path):
     # On a busy machine, automatic compaction would otherwise start while the table is being written.
     with Guide("make-a-table-fast", tmp_path, start_server(FIRN_TABLE_DELAY="5m")) as guide:
         python(guide, "write('db.events', 20, 5000, **{'write.target-file-size-bytes': str(256 << 10)})")
-        for heading in ("Measure first", "Merge small files and apply deletes", "Sort by the columns that you filter on",
-                        "Check that it worked", "Let Firn choose the columns"):
-            guide.run(heading)
+        guide.run("Measure first")
+        guide.run("Merge small files and apply deletes")
+        guide.run("Sort by the columns that you filter on")
+        guide.run("Check that it worked")
+        guide.run("Let Firn choose the columns")
 
 
 def test_free_space(start_server, tmp_path):

@@ -135,7 +135,6 @@ class Guide:
                 break
             assert time.monotonic() < deadline, f"{step.text}\nfailed: {failed}\nshown:\n{shown}\nprinted:\n{printed}"
             time.sleep(0.25)
-        print(f"$ {step.text}{printed}")
         self.pending.remove(step)
         return printed
 
