@@ -5,7 +5,6 @@ import shutil
 
 import pyarrow.parquet
 import pytest
-from tables.test_snapshot_times import date_snapshots
 
 from harness import health, tiers
 from harness.backups import lose_metadata
@@ -17,6 +16,7 @@ from harness.operator_guide import BODIES, OperatorGuide, all_but, check_filled,
 from harness.packing import jobs_show, restore
 from harness.sites import eventually
 from harness.system_tables import FAST, add_journal, await_key
+from tables.test_snapshot_times import date_snapshots
 
 make_tier = tiers.make_tier
 
