@@ -18,7 +18,7 @@ struct CodeRow {
 inline constexpr CodeRow kCodes[]{
     {"metadata_no_leader", kCritical,
      "Bring back a majority of the voting nodes. If they are lost for good, run 'firn recover'."},
-    {"objects_unreadable", kCritical, "Bring back the drives that are out. 'firn verify' lists the objects."},
+    {"objects_unreadable", kCritical, "Bring back any drive that is out. 'firn verify' lists the objects."},
     {"writes_rejected", kCritical, "Bring back or replace the drives that are out."},
     {"metadata_full", kCritical, "Delete objects, or free space on the drives' file systems."},
     {"drive_full", kCritical, "Add space, or delete objects at the site that writes them."},

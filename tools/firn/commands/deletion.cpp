@@ -128,7 +128,9 @@ Report render_deletion_resume(const boost::json::object& result, const Arguments
   if (due.empty() && errors.empty()) text += "Nothing is due for deletion.\n";
   for (const auto& each : errors) text += "Not fully counted: " + printable(each.as_string()) + "\n";
   if (!pauses.empty()) {
-    text += flag_at(result, "dry_run") ? "To resume, run: firn deletion resume\n" : "Deletion has resumed.\n";
+    text += flag_at(result, "dry_run") ? "To resume, run: firn deletion resume\nIf you used firn recover, run this "
+                                         "instead: firn recover --finish\n"
+                                       : "Deletion has resumed.\n";
   }
   if (const std::uint64_t behind = number_at(result, "clock_set_back_seconds"); behind > 0) {
     text +=
