@@ -5,7 +5,7 @@
 
 namespace firn::jobs {
 
-/// The metrics of one job, or of one metadata group's copy of it. docs/operations/monitoring.md lists them.
+/// The metrics of one job, or of one metadata group's copy of it. docs/operations/metrics.md lists them.
 class JobMetrics {
  public:
   JobMetrics(MetricRegistry& registry, const MetricLabels& labels);

@@ -5,7 +5,7 @@
 
 namespace firn::iceberg {
 
-/// docs/operations/monitoring.md lists them. None has a label per table.
+/// docs/operations/metrics.md lists them. None has a label per table.
 struct TableMetrics {
   Gauge& running;
   Gauge& requests;

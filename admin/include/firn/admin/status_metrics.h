@@ -58,7 +58,7 @@ struct StoredTotals {
   metadata::BucketUsage used = {};
 };
 
-/// Tells it as metrics. docs/operations/monitoring.md has a line for each.
+/// Publishes the status as metrics. docs/operations/metrics.md has a line for each.
 ///
 /// Threads: one at a time. Memory: a row for each drive that this node has had.
 class StatusMetrics {
