@@ -65,8 +65,9 @@ std::string warn_of_empty_nodes(const Survey& survey) {
 std::string describe_force(std::uint64_t node, const Survey& survey, const SurveyedBackup& backup) {
   return fmt::format(
       "Plan: make node {0} the only voter, and let the other nodes copy its metadata.\n"
-      "LOSES every acknowledged change that has not reached node {0}. Objects stay unreadable while more drives are\n"
-      "missing than the erasure coding tolerates.\n{1}{2}",
+      "LOSES every acknowledged change that has not reached node {0}. If more drives are gone for good than the "
+      "erasure\n"
+      "coding tolerates, their objects are LOST too. Keep every disk that still works.\n{1}{2}",
       node,
       backup.name.empty()
           ? "No scheduled backup could be read here. If this node was down for long, compare one with --backup."
