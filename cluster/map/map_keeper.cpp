@@ -11,6 +11,7 @@
 
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/base/spelled.h"
 
@@ -18,8 +19,7 @@ namespace firn::server {
 namespace {
 
 /// The exponential backoff after the metadata rejects a change. It may be losing drives of its own at such times.
-constexpr std::chrono::milliseconds kRetryPauseMin{50};
-constexpr std::chrono::milliseconds kRetryPauseMax{5'000};
+constexpr Backoff kMapChangeBackoff{std::chrono::milliseconds(50), std::chrono::milliseconds(5'000)};
 
 }  // namespace
 
@@ -90,12 +90,12 @@ boost::asio::awaitable<void> MapKeeper::carry_out(std::deque<Request> requests) 
   const auto changes = [&requests](MapChange& change) {
     for (const auto& request : requests) request.out ? change.put_out(request.drive) : change.put_in(request.drive);
   };
-  for (auto pause = kRetryPauseMin; !gate_.closed(); pause = std::min(2 * pause, kRetryPauseMax)) {
+  for (std::uint64_t failures = 1; !gate_.closed(); ++failures) {
     const auto recorded = co_await record(changes);
     if (recorded) co_return;
     log::error("the cluster map could not be changed ({} {}); trying again", to_string(recorded.error().code),
                recorded.error().detail);
-    co_await async_sleep(pause);
+    co_await async_sleep(kMapChangeBackoff.after(failures));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 
 namespace firn::volume {
@@ -13,8 +14,7 @@ using wire::FrameKind;
 namespace {
 
 /// The exponential backoff after a rejection. A busy drive completes tens of records in that time.
-constexpr std::chrono::milliseconds kRefusedPauseMin{20};
-constexpr std::chrono::milliseconds kRefusedPauseMax{1'000};
+constexpr Backoff kSlowDownBackoff{std::chrono::milliseconds(20), std::chrono::milliseconds(1'000)};
 
 /// Turns share the connections among drives, and a thread that is always busy may keep them from others for longer.
 constexpr std::chrono::milliseconds kTurnPatience{1'000};
@@ -31,10 +31,10 @@ Task<> PeerDrive::ask(Call& call, std::uint64_t record_bytes) {
   CO_TRACE_CONTEXT(call.traced);
   // Send even if the wait times out: the peer has its own limit.
   const auto turn = co_await turns_->take(wire::weight(record_bytes), kTurnPatience);
-  for (auto pause = kRefusedPauseMin;; pause = std::min(2 * pause, kRefusedPauseMax)) {
+  for (std::uint64_t failures = 1;; ++failures) {
     co_await peer_->ask(call);
     if (call.outcome().code() != Errc::slow_down) co_return call.outcome();
-    co_await async_sleep(pause);
+    co_await async_sleep(kSlowDownBackoff.after(failures));
     call.begin_again();
   }
 }
