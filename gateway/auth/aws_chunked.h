@@ -21,8 +21,8 @@ namespace firn::gateway {
 ///     if (decoder.payload_left() == 0) consumed = decoder.consume(bytes);
 ///     else                             decoder.payload(bytes.first(at most payload_left()));
 ///
-/// A chunk's signature is checked after its last byte, so the payload is trusted only once `done()`. Memory: one line
-/// of framing.
+/// A chunk's signature is checked after its last byte, so the payload is trusted only once `done()`.
+/// The decoder buffers at most one line of framing.
 class AwsChunkedDecoder {
  public:
   struct Options {

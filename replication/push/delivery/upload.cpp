@@ -31,7 +31,6 @@ constexpr std::uint64_t kSinglePutBytesMax = 128 << 20;
 constexpr std::uint64_t kPartBytes = 32 << 20;
 // S3's limits.
 constexpr std::uint64_t kPartBytesMin = 5 << 20, kPartBytesMax = 5ULL << 30, kPartsMax = 10'000;
-/// The pause between attempts grows by a second each time.
 constexpr int kPartAttemptsMax = 3;
 constexpr Backoff kPartBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(4'000)};
 
