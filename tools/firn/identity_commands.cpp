@@ -40,7 +40,7 @@ std::string format_value(const json::value& value) {
 std::string format_field(const json::object& record, std::string_view member) {
   std::string text;
   if (member.ends_with("_unix_ms")) {
-    const auto seconds = static_cast<std::time_t>(number_at(record, member) / 1000);
+    const auto seconds = static_cast<std::time_t>(number_in(record, member) / 1000);
     if (seconds != 0) text = fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(seconds));
   } else if (const json::value* value = record.if_contains(member)) {
     text = format_value(*value);

@@ -42,7 +42,7 @@ Result<object> run_job(const AdminClient& server, const JobRequest& job,
                        const std::function<void(const object&)>& observe) {
   auto state = job.attach ? attach(server, job.name) : start(server, job);
   if (!state) return state;
-  const std::string run = std::to_string(number_at(*state, "run"));
+  const std::string run = std::to_string(number_in(*state, "run"));
   Outage outage(server);
   for (auto pause = kPollMin; text_at(*state, "state") == "running"; pause = std::min(2 * pause, kPollMax)) {
     std::this_thread::sleep_for(pause);
@@ -63,7 +63,7 @@ Result<object> run_job(const AdminClient& server, const JobRequest& job,
 }
 
 Activity activity_of(std::string title, const object& progress) {
-  return {std::move(title), number_at(progress, "done"), number_at(progress, "total"), text_at(progress, "unit")};
+  return {std::move(title), number_in(progress, "done"), number_in(progress, "total"), text_at(progress, "unit")};
 }
 
 std::string continues_on_server(const std::string& name) {

@@ -1,13 +1,8 @@
 #include "json_fields.h"
 
-#include "firn/base/json_reader.h"
 #include "text.h"
 
 namespace firn::cli {
-
-std::uint64_t number_at(const boost::json::object& object, std::string_view name) { return number_in(object, name); }
-
-bool flag_at(const boost::json::object& object, std::string_view name) { return flag_in(object, name); }
 
 std::string text_at(const boost::json::object& object, std::string_view name) {
   return printable(std::string(text_in(object, name)));
@@ -23,7 +18,7 @@ boost::json::array array_at(const boost::json::object& object, std::string_view 
 boost::json::object find_row(const boost::json::object& object, std::string_view name, std::string_view field,
                              std::uint64_t number) {
   for (const auto& row : array_at(object, name)) {
-    if (row.is_object() && number_at(row.as_object(), field) == number) return row.as_object();
+    if (row.is_object() && number_in(row.as_object(), field) == number) return row.as_object();
   }
   return {};
 }

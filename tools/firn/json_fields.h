@@ -6,13 +6,13 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/json_reader.h"
+
 // Reads the fields of a response. A field that is missing or has another type is zero, false or empty.
 // The results are copies, so the response may be a temporary.
 
 namespace firn::cli {
 
-std::uint64_t number_at(const boost::json::object& object, std::string_view name);
-bool flag_at(const boost::json::object& object, std::string_view name);
 std::string text_at(const boost::json::object& object, std::string_view name);  ///< Escaped by `printable`.
 boost::json::object object_at(const boost::json::object& object, std::string_view name);
 boost::json::array array_at(const boost::json::object& object, std::string_view name);

@@ -16,7 +16,7 @@ std::vector<PeerResponse> ask_peers(const AdminClient& server, const object& job
   for (const auto& each : array_at(jobs, "peers")) {
     const object& peer = each.as_object();
     pending.push_back(std::async(std::launch::async,
-                                 [node = number_at(peer, "node"), client = server.at(text_at(peer, "address")), &path] {
+                                 [node = number_in(peer, "node"), client = server.at(text_at(peer, "address")), &path] {
                                    return PeerResponse{node, client.url(), client.call("GET", path, {})};
                                  }));
   }
@@ -39,14 +39,14 @@ object find_job_elsewhere(const AdminClient& server, const std::string& path, co
 }
 
 std::string describe_elsewhere(const object& found) {
-  return fmt::format("Node {} {} one: repeat the command with --endpoint {}", number_at(found, "node"),
+  return fmt::format("Node {} {} one: repeat the command with --endpoint {}", number_in(found, "node"),
                      text_at(found, "state") == "running" ? "is running" : "has run", text_at(found, "endpoint"));
 }
 
 std::string describe_owner(const AdminClient& server, std::uint64_t drive) {
   const auto status = server.call("GET", "status", {});
   if (!status) return {};
-  const std::uint64_t owner = number_at(find_row(*status, "drives", "drive", drive), "node");
+  const std::uint64_t owner = number_in(find_row(*status, "drives", "drive", drive), "node");
   const object node = find_row(*status, "nodes", "node", owner);
   if (node.empty() || text_at(node, "state") == "here") return {};
   return fmt::format("Drive {} belongs to node {}: repeat the command with --endpoint {}", drive, owner,

@@ -299,9 +299,9 @@ TEST(AScrub, OfAClusterIsThatOfEveryNodeWithDrives) {
   nodes[1].answer = object{{"damaged", 0}, {"drives", array{object{{"drive", 3}, {"damaged", 0}}}}};
   nodes[2].answer = client_error(Errc::io_error, "no answer from c");
   const auto merged = merge_scrubs(nodes);
-  EXPECT_EQ(number_at(merged, "damaged"), 1U);
-  EXPECT_EQ(number_at(array_at(merged, "drives").at(1).as_object(), "node"), 2U);
-  EXPECT_EQ(number_at(array_at(merged, "unchecked_nodes").at(0).as_object(), "node"), 3U);
+  EXPECT_EQ(number_in(merged, "damaged"), 1U);
+  EXPECT_EQ(number_in(array_at(merged, "drives").at(1).as_object(), "node"), 2U);
+  EXPECT_EQ(number_in(array_at(merged, "unchecked_nodes").at(0).as_object(), "node"), 3U);
   EXPECT_THAT(scrub_report(merged), HasSubstr("1 damaged record found"));
   EXPECT_THAT(scrub_report(merged), HasSubstr("NODE 3 WAS NOT SCRUBBED: no answer from c"));
 }
@@ -313,8 +313,8 @@ TEST(AScrub, OfOneNodeIsAwaitedWhileThatOfAnotherGoesOn) {
     both.arrive_and_wait();
     return object{{"damaged", node.node}};
   });
-  EXPECT_EQ(number_at(nodes[0].answer.value(), "damaged"), 1U);
-  EXPECT_EQ(number_at(nodes[1].answer.value(), "damaged"), 2U);
+  EXPECT_EQ(number_in(nodes[0].answer.value(), "damaged"), 1U);
+  EXPECT_EQ(number_in(nodes[1].answer.value(), "damaged"), 2U);
 }
 
 TEST(AScrub, ThatDidNotReadAllDoesNotSayThatNothingIsDamaged) {

@@ -76,7 +76,7 @@ Result<object> request_iam_import(const Arguments& arguments, const Environment&
 Report render_iam_import(const object& result, const Arguments&) {
   const auto count = [&result](std::string_view member) { return array_at(result, member).size(); };
   std::string report =
-      fmt::format("{} {}, {}, {} and {} {}.\n", flag_at(result, "dry_run") ? "Would import" : "Imported",
+      fmt::format("{} {}, {}, {} and {} {}.\n", flag_in(result, "dry_run") ? "Would import" : "Imported",
                   format_count(count("users"), "user"), format_count(count("groups"), "group"),
                   format_count(count("service_accounts"), "service account"), count("policies"),
                   count("policies") == 1 ? "policy" : "policies");

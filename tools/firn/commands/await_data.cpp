@@ -39,7 +39,7 @@ std::string work_of(const DataGoal& goal) {
 std::string drives_out(const object& status) {
   boost::json::array out;
   for (const auto& drive : array_at(status, "drives")) {
-    if (text_at(drive.as_object(), "state") != "in") out.emplace_back(number_at(drive.as_object(), "drive"));
+    if (text_at(drive.as_object(), "state") != "in") out.emplace_back(number_in(drive.as_object(), "drive"));
   }
   return format_numbers(out);
 }
@@ -48,7 +48,7 @@ DataState judge_repair(const object& status, std::uint64_t left) {
   if (const std::string why = text_at(status, "why_unknown"); !why.empty()) return {Phase::repairing, 0, why};
   const object repair = object_at(status, "repair");
   if (left == 0) return {Phase::reached};
-  const std::string owed = format_count(number_at(repair, "extents_owed"), "extent") + " with missing shards";
+  const std::string owed = format_count(number_in(repair, "extents_owed"), "extent") + " with missing shards";
   if (text_at(repair, "state") == "stuck") {
     return {Phase::impossible, left, owed + " cannot be rebuilt; run 'firn verify' to list the objects"};
   }
@@ -60,14 +60,14 @@ DataState judge_drain(const DataGoal& goal, const object& status) {
   bool is_present = false;
   for (const auto& each : array_at(status, "drives")) {
     const object& drive = each.as_object();
-    if (number_at(drive, goal.kind == GoalKind::drained_node ? "node" : "drive") != goal.number) continue;
-    if (!flag_at(drive, "leaving")) return {Phase::cancelled, 0, "it was cancelled with --undo"};
+    if (number_in(drive, goal.kind == GoalKind::drained_node ? "node" : "drive") != goal.number) continue;
+    if (!flag_in(drive, "leaving")) return {Phase::cancelled, 0, "it was cancelled with --undo"};
     is_present = true;
-    slots += number_at(drive, "places");
+    slots += number_in(drive, "places");
   }
   if (!is_present) return {Phase::reached};  // It has been retired.
   if (slots > 0) return {Phase::moving, slots, format_count(slots, "shard slot") + " left to move"};
-  return judge_repair(status, number_at(object_at(status, "repair"), "extents_owed"));
+  return judge_repair(status, number_in(object_at(status, "repair"), "extents_owed"));
 }
 
 /// Asks one node until it fails, and then the next.
@@ -104,14 +104,14 @@ class StatusSource {
 /// One slot can take hours, so bytes that are being copied count as progress too.
 bool is_copying(const object& status, Phase phase) {
   const object growth = object_at(status, "growth");
-  return number_at(growth, "repair_bytes_per_second") > 0 ||
-         (phase == Phase::moving && number_at(growth, "bytes_per_second") > 0);
+  return number_in(growth, "repair_bytes_per_second") > 0 ||
+         (phase == Phase::moving && number_in(growth, "bytes_per_second") > 0);
 }
 
 std::chrono::seconds stall_limit(const Arguments& arguments, const object& status) {
   if (const auto given = arguments.number("--stall-timeout"); given != 0) return std::chrono::seconds(given);
   if (drives_out(status).empty()) return kStallDefault;
-  return kStallDefault + std::chrono::seconds(number_at(object_at(status, "growth"), "gives_up_after_seconds"));
+  return kStallDefault + std::chrono::seconds(number_in(object_at(status, "growth"), "gives_up_after_seconds"));
 }
 
 Error stalled(const DataGoal& goal, const DataState& state, const object& status, std::chrono::seconds limit) {
@@ -127,13 +127,13 @@ Activity activity_of_goal(const DataGoal& goal, const DataState& state, std::uin
   const std::string waits = out.empty() ? "" : "drives out: " + out;
   if (state.phase != Phase::moving) {
     // The server counts only the head of a long queue.
-    const bool is_counted = !flag_at(object_at(status, "repair"), "more_are_owed");
+    const bool is_counted = !flag_in(object_at(status, "repair"), "more_are_owed");
     if (!is_counted) return {.title = "Repairing", .detail = fmt::format("more than {} left", state.left)};
     return {"Repairing", total - state.left, total, goal.kind == GoalKind::rebuilt ? "shards" : "extents", waits};
   }
   const object growth = object_at(status, "growth");
-  const std::string pace = fmt::format("{}/s, {} left", format_bytes(number_at(growth, "bytes_per_second")),
-                                       format_duration(number_at(growth, "seconds_left")));
+  const std::string pace = fmt::format("{}/s, {} left", format_bytes(number_in(growth, "bytes_per_second")),
+                                       format_duration(number_in(growth, "seconds_left")));
   return {goal.kind == GoalKind::balanced ? "Rebalancing" : "Draining",
           total - state.left,
           total,
@@ -151,11 +151,11 @@ DataState judge(const DataGoal& goal, const object& status) {
   const Phase phase = goal.kind == GoalKind::balanced ? Phase::moving : Phase::repairing;
   if (text_at(drive, "state") != "in") return {phase, 0, subject_of_goal(goal) + " is not in"};
   if (goal.kind == GoalKind::rebuilt) {
-    const bool more = flag_at(object_at(status, "repair"), "more_are_owed");
-    return judge_repair(status, std::max<std::uint64_t>(number_at(drive, "missing_shards"), more ? 1 : 0));
+    const bool more = flag_in(object_at(status, "repair"), "more_are_owed");
+    return judge_repair(status, std::max<std::uint64_t>(number_in(drive, "missing_shards"), more ? 1 : 0));
   }
   const object growth = object_at(status, "growth");
-  const std::uint64_t slots = number_at(growth, "moving") + number_at(growth, "waiting");
+  const std::uint64_t slots = number_in(growth, "moving") + number_in(growth, "waiting");
   if (slots > 0) return {phase, slots, format_count(slots, "shard slot") + " left to move"};
   // No move is planned while a drive is out.
   if (!drives_out(status).empty()) return {phase, 0, "no move starts while a drive is out"};
@@ -167,7 +167,7 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
       server.terminal(), "Waiting for the " + work_of(goal),
       fmt::format("The {} continues on the server. To follow it, run: firn status --watch", work_of(goal)));
   StatusSource source(server, status);
-  const std::uint64_t first_version = number_at(status, "map_version");
+  const std::uint64_t first_version = number_in(status, "map_version");
   DataState before = judge(goal, status);
   std::uint64_t total = before.left;
   auto advanced = PollClock::now();
@@ -176,15 +176,15 @@ Result<object> await_data(const AdminClient& server, const Arguments& arguments,
     auto next = source.poll();
     if (!next) return followed_by(next.error(), "The " + work_of(goal) + " continues if the cluster is running.");
     // Another node may not have the newest map yet.
-    const bool is_fresh = !next->empty() && number_at(*next, "map_version") >= number_at(status, "map_version");
-    const bool has_repaired = is_fresh && number_at(object_at(*next, "repair"), "extents_repaired") >
-                                              number_at(object_at(status, "repair"), "extents_repaired");
+    const bool is_fresh = !next->empty() && number_in(*next, "map_version") >= number_in(status, "map_version");
+    const bool has_repaired = is_fresh && number_in(object_at(*next, "repair"), "extents_repaired") >
+                                              number_in(object_at(status, "repair"), "extents_repaired");
     if (is_fresh) status = *std::move(next);
     const DataState state = judge(goal, status);
     // The parts of a status are read one after another, so only two in a row are conclusive.
     if (is_fresh && state.phase == before.phase) {
       if (state.phase == Phase::reached) return status;
-      const bool is_cancelled = state.phase == Phase::cancelled && number_at(status, "map_version") > first_version;
+      const bool is_cancelled = state.phase == Phase::cancelled && number_in(status, "map_version") > first_version;
       if (is_cancelled || state.phase == Phase::impossible) {
         return client_error(Errc::io_error, fmt::format("the {} did not finish: {}", work_of(goal), state.reason));
       }

@@ -37,9 +37,9 @@ void add_replica(Sync& sync, const std::string& bucket, const object& replica) {
   if (state == "in_sync" || state == "behind") return;
   ++sync.pending;
   const object counts = object_at(replica, "sync");
-  sync.versions += number_at(counts, "versions");
-  sync.bytes += number_at(counts, "bytes");
-  sync.total_bytes += number_at(counts, "total_bytes");
+  sync.versions += number_in(counts, "versions");
+  sync.bytes += number_in(counts, "bytes");
+  sync.total_bytes += number_in(counts, "total_bytes");
   if (sync.needs_operator || (state == "syncing" && problem.empty())) return;
   sync.problem = fmt::format("bucket {}: {}", bucket, problem.empty() ? state : problem);
   sync.needs_operator = state == "conflict" || (state == "diverged" && counts.empty());

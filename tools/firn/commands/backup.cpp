@@ -64,14 +64,14 @@ Result<JobRequest> backup_job(const Arguments& arguments, const Environment& env
 }
 
 Result<> copy_to_output(const AdminClient& server, const boost::json::object& prepared, Progress& progress) {
-  const std::uint64_t bytes = number_at(prepared, "bytes");
+  const std::uint64_t bytes = number_in(prepared, "bytes");
   const std::string route = "backups/downloads/" + text_at(prepared, "download");
   for (std::uint64_t offset = 0; offset < bytes;) {
     progress.update({"Downloading the backup", offset, bytes, "bytes"});
     TRY_LET(const auto response, server.call("GET", route, {{"offset", std::to_string(offset)}}));
     std::string piece;
     const bool is_decoded = from_base64(response.at("data").as_string(), piece) && !piece.empty();
-    if (!is_decoded || crc32c(0, as_bytes(piece)) != number_at(response, "crc32c")) {
+    if (!is_decoded || crc32c(0, as_bytes(piece)) != number_in(response, "crc32c")) {
       return client_error(Errc::io_error, "the download is damaged");
     }
     if (std::fwrite(piece.data(), 1, piece.size(), stdout) != piece.size() || std::fflush(stdout) != 0) {
@@ -105,7 +105,7 @@ Result<boost::json::object> request_backup(const Arguments& arguments, const Env
 
 Report render_backup(const boost::json::object& written, const Arguments&) {
   if (written.contains("download")) return {};
-  return {fmt::format("Wrote {} ({}).\n", text_at(written, "file"), format_bytes(number_at(written, "bytes")))};
+  return {fmt::format("Wrote {} ({}).\n", text_at(written, "file"), format_bytes(number_in(written, "bytes")))};
 }
 
 constexpr Option kListBackupsOptions[]{
@@ -134,7 +134,7 @@ Report render_backup_list(const boost::json::object& listing, const Arguments&) 
   for (const boost::json::value& value : rows) {
     const boost::json::object& row = value.as_object();
     table.add(
-        {text_at(row, "time"), format_bytes(number_at(row, "bytes")), text_at(row, "series"), text_at(row, "name")});
+        {text_at(row, "time"), format_bytes(number_in(row, "bytes")), text_at(row, "series"), text_at(row, "name")});
   }
   return {head + table.text()};
 }
@@ -194,13 +194,13 @@ Result<boost::json::object> request_restore(const Arguments& arguments, const En
 
 Report render_restore(const boost::json::object& restored, const Arguments&) {
   std::string lines = fmt::format("Restored the metadata of cluster {} to {}.\n", text_at(restored, "cluster"),
-                                  format_count(number_at(restored, "drives"), "drive"));
+                                  format_count(number_in(restored, "drives"), "drive"));
   if (restored.contains("backup")) lines += fmt::format("Backup: {}\n", text_at(restored, "backup"));
-  if (const auto empty = number_at(restored, "drives_without_data"); empty > 0) {
+  if (const auto empty = number_in(restored, "drives_without_data"); empty > 0) {
     lines += fmt::format("Formatted {}. Repair rebuilds the missing data if enough shards remain on other drives.\n",
                          format_count(empty, "empty drive"));
   }
-  if (const auto node = number_at(restored, "node"); node > 0) {
+  if (const auto node = number_in(restored, "node"); node > 0) {
     lines +=
         fmt::format("Start node {} now. The other nodes must have no metadata, and copy it from this node.\n", node);
   }

@@ -50,15 +50,15 @@ Result<boost::json::object> request_become_cluster(const Arguments& arguments, c
 }
 
 Report render_become_cluster(const boost::json::object& result, const Arguments&) {
-  if (flag_at(result, "undone")) return {"Reverted to a standalone server. Start firnd with its previous settings.\n"};
+  if (flag_in(result, "undone")) return {"Reverted to a standalone server. Start firnd with its previous settings.\n"};
   return {
       fmt::format("This server is now node {0} of {1} in cluster {2}, with {3}.\n"
                   "Start the other nodes with --nodes and empty drives, then start this one.\n"
                   "Uploads larger than 16 KiB fail with 503 until enough nodes have joined.\n"
                   "All objects are stored only on node {0} until the rebalance finishes (see 'firn status').\n"
                   "To revert before node {0} has started, repeat this command with --undo.\n",
-                  number_at(result, "node"), number_at(result, "nodes"), text_at(result, "cluster"),
-                  format_count(number_at(result, "drives"), "drive"))};
+                  number_in(result, "node"), number_in(result, "nodes"), text_at(result, "cluster"),
+                  format_count(number_in(result, "drives"), "drive"))};
 }
 
 }  // namespace

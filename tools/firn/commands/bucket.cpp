@@ -72,7 +72,7 @@ Result<object> request_bucket_create(const Arguments& arguments, const Environme
 }
 
 Report render_bucket_create(const object& result, const Arguments&) {
-  const char* const with = flag_at(result, "object_lock")               ? " with versioning and object lock"
+  const char* const with = flag_in(result, "object_lock")               ? " with versioning and object lock"
                            : text_at(result, "versioning") == "Enabled" ? " with versioning"
                                                                         : "";
   return {fmt::format("Created bucket {}{}.\n", text_at(result, "bucket"), with)};

@@ -91,7 +91,7 @@ Report render_catalog_list(const boost::json::object& result, const Arguments&) 
     const auto& catalog = each.as_object();
     const std::string name = text_at(catalog, "name"), warehouse = text_at(catalog, "warehouse");
     table.add({name, text_at(catalog, "url"), warehouse.empty() ? "-" : warehouse, text_at(catalog, "auth")});
-    if (!flag_at(catalog, "hides_warehouse")) continue;
+    if (!flag_in(catalog, "hides_warehouse")) continue;
     warnings += "Warning: a bucket is also named " + name + ". In firn table commands the name means the catalog.\n";
   }
   return {table.text() + warnings};

@@ -110,7 +110,7 @@ Result<object> request_enable_key(const Arguments& arguments, const Environment&
 
 Report render_enable_key(const object& result, const Arguments&) {
   return {
-      fmt::format("{} key {}.\n", flag_at(result, "enabled") ? "Enabled" : "Disabled", text_at(result, "access_key"))};
+      fmt::format("{} key {}.\n", flag_in(result, "enabled") ? "Enabled" : "Disabled", text_at(result, "access_key"))};
 }
 
 Result<object> request_remove_key(const Arguments& arguments, const Environment& environment) {
@@ -186,7 +186,7 @@ Report render_show_provider(const object& result, const Arguments&) {
                            {"from variables", "from_settings"},
                            {"created", "created_unix_ms"}};
   constexpr Field kColumns[]{{"CLIENT", "id"}, {"POLICY CLAIM", "policy_claim"}, {"ROLE POLICIES", "role_policies"}};
-  const bool lists_clients = flag_at(result, "from_settings") && result.contains("clients");
+  const bool lists_clients = flag_in(result, "from_settings") && result.contains("clients");
   return {format_record(result, kLines) + (lists_clients ? "\n" + format_rows(result, "clients", kColumns) : "")};
 }
 

@@ -24,7 +24,7 @@ class DeletionPreview {
     for (const auto& bucket : array_at(result, "lifecycle_buckets")) add_bucket(std::string(bucket.as_string()));
     add_tables();
     add_tiers();
-    if (const std::uint64_t logs = number_at(result, "old_change_logs"); logs > 0) {
+    if (const std::uint64_t logs = number_in(result, "old_change_logs"); logs > 0) {
       add("change_log", "", logs, "logs with a backlog older than --change-log-age");
     }
     result.erase("lifecycle_buckets");
@@ -50,12 +50,12 @@ class DeletionPreview {
     for (const auto& rule : array_at(check, "rules")) {
       for (const auto& each : array_at(rule.as_object(), "actions")) {
         const std::string action = text_at(each.as_object(), "action");
-        const std::uint64_t count = number_at(each.as_object(), "due_now");
+        const std::uint64_t count = number_in(each.as_object(), "due_now");
         if (count == 0 || action == "transition") continue;
         add("lifecycle", bucket, count, fmt::format("{} by rule {}", action, text_at(rule.as_object(), "id")));
       }
     }
-    if (flag_at(check, "sample")) errors_.emplace_back("bucket " + bucket + ": only its first keys were examined");
+    if (flag_in(check, "sample")) errors_.emplace_back("bucket " + bucket + ": only its first keys were examined");
   }
 
   void add_tables() {
@@ -74,15 +74,15 @@ class DeletionPreview {
     for (const auto& member : jobs) {
       const std::string job(member.key());
       AdminClient::Parameters parameters{{"dry_run", "true"}};
-      if (!member.value().is_null()) parameters.emplace_back("older_than", fmt::format("{}s", number_at(jobs, job)));
+      if (!member.value().is_null()) parameters.emplace_back("older_than", fmt::format("{}s", number_in(jobs, job)));
       const auto run = or_empty("table " + table, await_table_job(server_, table, job, std::move(parameters)));
       if (text_at(run, "outcome") == "failed") {
         errors_.emplace_back("table " + table + ": " + text_at(run, "reason"));
         continue;
       }
       const auto counts = object_at(run, "counts");
-      std::uint64_t count = number_at(counts, "snapshots_removed");
-      if (count == 0) count = number_at(counts, "files_trashed") + number_at(counts, "files_deleted");
+      std::uint64_t count = number_in(counts, "snapshots_removed");
+      if (count == 0) count = number_in(counts, "files_trashed") + number_in(counts, "files_deleted");
       if (count > 0) add(job, table, count, text_at(run, "reason"));
     }
   }
@@ -90,9 +90,9 @@ class DeletionPreview {
   void add_tiers() {
     for (const auto& each : array_at(or_empty("tiers", server_.call("GET", "tiers", {})), "tiers")) {
       const std::string name = text_at(each.as_object(), "name");
-      const std::uint64_t count = number_at(each.as_object(), "pending_deletions");
+      const std::uint64_t count = number_in(each.as_object(), "pending_deletions");
       if (count > 0) add("tier", name, count, "unreferenced objects, each after --tier-delete-after");
-      if (flag_at(each.as_object(), "needs_recovery")) tiers_.emplace_back(name);
+      if (flag_in(each.as_object(), "needs_recovery")) tiers_.emplace_back(name);
     }
   }
 
@@ -120,7 +120,7 @@ Report render_deletion_resume(const boost::json::object& result, const Arguments
   Table table({"JOB", "SUBJECT", "COUNT", "DUE FOR DELETION"}, {2});
   for (const auto& each : due) {
     const auto& row = each.as_object();
-    table.add({text_at(row, "job"), text_at(row, "subject"), std::to_string(number_at(row, "count")),
+    table.add({text_at(row, "job"), text_at(row, "subject"), std::to_string(number_in(row, "count")),
                text_at(row, "detail")});
   }
   const auto errors = array_at(result, "errors");
@@ -128,18 +128,18 @@ Report render_deletion_resume(const boost::json::object& result, const Arguments
   if (due.empty() && errors.empty()) text += "Nothing is due for deletion.\n";
   for (const auto& each : errors) text += "Not fully counted: " + printable(each.as_string()) + "\n";
   if (!pauses.empty()) {
-    text += flag_at(result, "dry_run") ? "To resume, run: firn deletion resume\nIf you used firn recover, run this "
+    text += flag_in(result, "dry_run") ? "To resume, run: firn deletion resume\nIf you used firn recover, run this "
                                          "instead: firn recover --finish\n"
                                        : "Deletion has resumed.\n";
   }
-  if (const std::uint64_t behind = number_at(result, "clock_set_back_seconds"); behind > 0) {
+  if (const std::uint64_t behind = number_in(result, "clock_set_back_seconds"); behind > 0) {
     text +=
         fmt::format("The server's clock is {} minutes before its last run. {}\n", behind / 60,
-                    flag_at(result, "dry_run") ? "Check it: resuming confirms it." : "It counts as right from now on.");
+                    flag_in(result, "dry_run") ? "Check it: resuming confirms it." : "It counts as right from now on.");
   }
   for (const auto& name : array_at(result, "misdated_tables")) {
     text += fmt::format("Table {} {}\n", printable(name.as_string()),
-                        flag_at(result, "dry_run")
+                        flag_in(result, "dry_run")
                             ? "has times in the future. If the clock is right, run: firn deletion resume"
                             : "had times in the future. They are repaired.");
   }

@@ -48,7 +48,7 @@ Report render_replace(const boost::json::object& status, const Arguments& argume
   // After --wait the status may come from another node, which does not know the directory.
   const std::string directory = text_at(find_row(status, "drives", "drive", drive), "path");
   const std::string unknown = text_at(status, "why_unknown");
-  const std::string degraded = unknown.empty() ? std::to_string(number_at(status, "objects_below_full_redundancy"))
+  const std::string degraded = unknown.empty() ? std::to_string(number_in(status, "objects_below_full_redundancy"))
                                                : "unknown (" + unknown + ")";
   std::string lines = fmt::format(
       "Drive {} is now {}. Objects below full redundancy: {}.\n{}\n", drive, directory.empty() ? "replaced" : directory,
@@ -71,7 +71,7 @@ Result<boost::json::object> request_drive_add(const Arguments& arguments, const 
   // The new drive has the highest number of this node. The status has no path for the drives of other nodes.
   std::uint64_t added = 0;
   for (const auto& drive : array_at(*status, "drives")) {
-    if (!text_at(drive.as_object(), "path").empty()) added = std::max(added, number_at(drive.as_object(), "drive"));
+    if (!text_at(drive.as_object(), "path").empty()) added = std::max(added, number_in(drive.as_object(), "drive"));
   }
   return await_data(server, arguments, {DataGoal::Kind::balanced, added}, *std::move(status));
 }

@@ -144,7 +144,7 @@ Report render_entity_remove(const object& result, const Arguments&) {
 template <const char* noun>
 Report render_enable(const object& result, const Arguments&) {
   return {
-      fmt::format("{} {} {}.\n", flag_at(result, "enabled") ? "Enabled" : "Disabled", noun, text_at(result, "name"))};
+      fmt::format("{} {} {}.\n", flag_in(result, "enabled") ? "Enabled" : "Disabled", noun, text_at(result, "name"))};
 }
 
 Report render_end_sessions(const object& result, const Arguments&) {

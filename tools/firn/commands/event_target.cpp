@@ -82,9 +82,9 @@ std::string warnings_of(const boost::json::object& target) {
     if (const std::string error = text_at(bucket, "last_error"); !error.empty()) {
       warnings += fmt::format("{}: delivery is failing: {}\n", subject, error);
     }
-    if (const auto gaps = number_at(bucket, "gaps"); gaps > 0) {
+    if (const auto gaps = number_in(bucket, "gaps"); gaps > 0) {
       warnings += fmt::format("{}: events were lost in {} ({})\n", subject, format_count(gaps, "gap"),
-                              format_count(number_at(bucket, "skipped_changes"), "change"));
+                              format_count(number_in(bucket, "skipped_changes"), "change"));
     }
   }
   return warnings;
@@ -100,8 +100,8 @@ Report render_event_target_list(const boost::json::object& result, const Argumen
     const std::string type = text_at(target, "type");
     std::string destination = type == "webhook" ? text_at(target, "url") : type;
     if (type == "kafka") destination = text_at(target, "topic") + " at " + text_at(target, "brokers");
-    const auto changes = number_at(target, "lag_changes");
-    const std::string lag = format_count(changes, "change") + ", " + format_duration(number_at(target, "lag_seconds"));
+    const auto changes = number_in(target, "lag_changes");
+    const std::string lag = format_count(changes, "change") + ", " + format_duration(number_in(target, "lag_seconds"));
     table.add({text_at(target, "name"), text_at(target, "arn"), destination,
                std::to_string(array_at(target, "buckets").size()), changes == 0 ? "none" : lag});
     warnings += warnings_of(target);
@@ -115,7 +115,7 @@ Report render_event_target_check(const boost::json::object& result, const Argume
 
 Report render_event_target_remove(const boost::json::object& result, const Arguments&) {
   std::string text = "Removed event target " + text_at(result, "name") + ".";
-  if (const auto discarded = number_at(result, "discarded_changes"); discarded > 0) {
+  if (const auto discarded = number_in(result, "discarded_changes"); discarded > 0) {
     text += " Discarded its backlog of " + format_count(discarded, "change") + ".";
   }
   return {text + "\n"};

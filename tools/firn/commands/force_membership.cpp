@@ -43,16 +43,16 @@ std::string log_positions(const boost::json::object& result) {
   for (std::size_t index = 0; index < groups.size(); ++index) {
     const auto& group = groups[index].as_object();
     text +=
-        fmt::format("Node {}{}: last log entry {}, committed up to {}, voters {}.\n", number_at(result, "node"),
-                    groups.size() > 1 ? fmt::format(", metadata group {}", index) : "", number_at(group, "last_entry"),
-                    number_at(group, "known_committed"), format_numbers(array_at(group, "voters_before")));
+        fmt::format("Node {}{}: last log entry {}, committed up to {}, voters {}.\n", number_in(result, "node"),
+                    groups.size() > 1 ? fmt::format(", metadata group {}", index) : "", number_in(group, "last_entry"),
+                    number_in(group, "known_committed"), format_numbers(array_at(group, "voters_before")));
   }
   return text;
 }
 
 Report render_force_membership(const boost::json::object& result, const Arguments&) {
   std::string text = log_positions(result);
-  if (!flag_at(result, "forced")) {
+  if (!flag_in(result, "forced")) {
     return {
         text +
         "DRY RUN: nothing was changed. Run this on every surviving node and choose the highest last log entry.\n"
@@ -67,7 +67,7 @@ Report render_force_membership(const boost::json::object& result, const Argument
       fmt::format("NODE {0} IS NOW THE ONLY VOTER. Acknowledged writes that never reached it are lost.\n"
                   "Before you start any other node, move DRIVE/meta aside on each of its drives. It then copies the\n"
                   "metadata from node {0}. A node with stale metadata cannot join, and logs the reason.\n",
-                  number_at(result, "node"))};
+                  number_in(result, "node"))};
 }
 
 }  // namespace

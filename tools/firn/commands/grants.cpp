@@ -51,7 +51,7 @@ Result<object> request_grant(const Arguments& arguments, const Environment& envi
 Report render_grant(const object& result, const Arguments&) {
   return {fmt::format("The {} {} has {} access to {}.\n{} its inline policy {}.\n", text_at(result, "kind"),
                       text_at(result, "name"), text_at(result, "level"), text_at(result, "scope"),
-                      flag_at(result, "replaced") ? "Replaced" : "Added", text_at(result, "policy")) +
+                      flag_in(result, "replaced") ? "Replaced" : "Added", text_at(result, "policy")) +
           format_warnings(result)};
 }
 
@@ -96,7 +96,7 @@ Report render_table_access(const object& result, const Arguments&) {
     table.add({text_at(row, "kind"),
                text_at(row, "name") + (account.empty() || account == "default" ? "" : " in " + account),
                text_at(row, "right"), text_at(row, "via"),
-               text_at(row, "source") + (flag_at(row, "conditional") ? ", under conditions" : "")});
+               text_at(row, "source") + (flag_in(row, "conditional") ? ", under conditions" : "")});
   }
   return {table.text() + format_warnings(result)};
 }

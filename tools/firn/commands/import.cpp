@@ -71,14 +71,14 @@ std::string import_progress(const object& status) {
     const std::string where =
         fmt::format("{} {} (bucket {} of {})", state, text_at(bucket, "name"), i + 1, buckets.size());
     if (state == "comparing") {
-      return fmt::format("{}: {} of {}", where, number_at(bucket, "compared_versions"),
-                         format_count(number_at(bucket, "listed_versions"), "version"));
+      return fmt::format("{}: {} of {}", where, number_in(bucket, "compared_versions"),
+                         format_count(number_in(bucket, "listed_versions"), "version"));
     }
     if (state != "copying") continue;
     return fmt::format("{}: {} checked, {} copied, {}, {} removed, {} failed", where,
-                       format_count(number_at(bucket, "listed_versions"), "version"),
-                       number_at(bucket, "copied_versions"), format_bytes(number_at(bucket, "copied_bytes")),
-                       number_at(bucket, "removed_versions"), number_at(bucket, "failures"));
+                       format_count(number_in(bucket, "listed_versions"), "version"),
+                       number_in(bucket, "copied_versions"), format_bytes(number_in(bucket, "copied_bytes")),
+                       number_in(bucket, "removed_versions"), number_in(bucket, "failures"));
   }
   return "checking the buckets";
 }
@@ -91,13 +91,13 @@ Activity import_activity(const object& status) {
     const std::string state = text_at(bucket, "state");
     const std::string where = fmt::format("{} ({} of {})", text_at(bucket, "name"), i + 1, buckets.size());
     if (state == "comparing") {
-      return {"Comparing " + where, number_at(bucket, "compared_versions"), number_at(bucket, "listed_versions"),
+      return {"Comparing " + where, number_in(bucket, "compared_versions"), number_in(bucket, "listed_versions"),
               "versions"};
     }
     if (state != "copying") continue;
-    return {"Copying " + where, number_at(bucket, "copied_bytes"), 0, "bytes",
-            fmt::format("{} copied, {} failed", format_count(number_at(bucket, "copied_versions"), "version"),
-                        number_at(bucket, "failures"))};
+    return {"Copying " + where, number_in(bucket, "copied_bytes"), 0, "bytes",
+            fmt::format("{} copied, {} failed", format_count(number_in(bucket, "copied_versions"), "version"),
+                        number_in(bucket, "failures"))};
   }
   return {"Checking the buckets"};
 }
@@ -189,16 +189,16 @@ Report render_import(const object& result, const Arguments& arguments) {
   bool has_earlier = false;
   for (const auto& each : array_at(result, "buckets")) {
     const object& bucket = each.as_object();
-    const auto count = [&bucket](const char* name) { return std::to_string(number_at(bucket, name)); };
+    const auto count = [&bucket](const char* name) { return std::to_string(number_in(bucket, name)); };
     std::string bucket_state = text_at(bucket, "state");
     std::ranges::replace(bucket_state, '_', ' ');
     table.add({text_at(bucket, "name"), bucket_state, count("listed_versions"), count("copied_versions"),
-               format_bytes(number_at(bucket, "copied_bytes")), count("updated_versions"), count("removed_versions"),
+               format_bytes(number_in(bucket, "copied_bytes")), count("updated_versions"), count("removed_versions"),
                count("failures"), count("differences")});
-    failures += number_at(bucket, "failures");
-    differences += number_at(bucket, "differences");
-    const std::uint64_t attempted = number_at(bucket, "copied_versions") + number_at(bucket, "failures");
-    has_earlier = has_earlier || number_at(bucket, "listed_versions") > attempted;
+    failures += number_in(bucket, "failures");
+    differences += number_in(bucket, "differences");
+    const std::uint64_t attempted = number_in(bucket, "copied_versions") + number_in(bucket, "failures");
+    has_earlier = has_earlier || number_in(bucket, "listed_versions") > attempted;
   }
   std::string text = table.text() + notes(result) + findings(result, "failures", "Failed", failures) +
                      findings(result, "differences", "Differences", differences) + "\n";
@@ -207,7 +207,7 @@ Report render_import(const object& result, const Arguments& arguments) {
     return {text + "The import stopped: " + text_at(result, "error") + "\n",
             arguments.flag("--cancel") ? ExitCode::success : ExitCode::failure};
   }
-  if (has_earlier && !flag_at(result, "refresh")) {
+  if (has_earlier && !flag_in(result, "refresh")) {
     text += "The tags and locks of versions from earlier runs were not compared. --refresh updates them.\n";
   }
   if (failures + differences == 0) return {text + "No differences found. Version ids at Firn are Firn's own.\n"};

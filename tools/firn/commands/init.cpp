@@ -25,7 +25,7 @@ Result<boost::json::object> request_init(const Arguments& arguments, const Envir
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(given == 0 ? kPatienceSeconds : given);
   for (bool was_missing = false;; std::this_thread::sleep_for(std::chrono::seconds(1))) {
     auto response = server.call("POST", "init", {});
-    if (response && flag_at(*response, "formed"))
+    if (response && flag_in(*response, "formed"))
       return boost::json::object{{"formed", true}, {"created", was_missing}};
     if (response) was_missing = true;
     if (response.code() == Errc::access_denied || response.code() == Errc::invalid_request) return response;
@@ -36,7 +36,7 @@ Result<boost::json::object> request_init(const Arguments& arguments, const Envir
 }
 
 Report render_init(const boost::json::object& result, const Arguments&) {
-  return {flag_at(result, "created") ? "A new, empty cluster was created.\n" : "The cluster exists already.\n"};
+  return {flag_in(result, "created") ? "A new, empty cluster was created.\n" : "The cluster exists already.\n"};
 }
 
 }  // namespace

@@ -47,27 +47,27 @@ std::string interval(std::uint64_t from_ms, std::uint64_t to_ms) {
 
 std::string number_or_dash(const boost::json::object& job, std::string_view name) {
   const auto* const value = job.if_contains(name);
-  return value == nullptr || value->is_null() ? "-" : std::to_string(number_at(job, name));
+  return value == nullptr || value->is_null() ? "-" : std::to_string(number_in(job, name));
 }
 
 std::string state_of(const boost::json::object& job) {
   const std::string state = text_at(job, "state");
   const auto progress = object_at(job, "progress");
-  if (state != "running" || number_at(progress, "total") == 0) return state;
-  return fmt::format("running ({}/{})", number_at(progress, "done"), number_at(progress, "total"));
+  if (state != "running" || number_in(progress, "total") == 0) return state;
+  return fmt::format("running ({}/{})", number_in(progress, "done"), number_in(progress, "total"));
 }
 
 std::vector<std::string> row_of(const boost::json::object& job, std::uint64_t now_ms) {
   const auto last = object_at(job, "last_run");
-  const auto next_ms = number_at(job, "next_run_unix_ms");
+  const auto next_ms = number_in(job, "next_run_unix_ms");
   const std::string reason = text_at(last, "reason");
   return {text_at(job, "name"),
           number_or_dash(job, "node"),
           number_or_dash(job, "group"),
           state_of(job),
-          std::to_string(number_at(job, "runs")),
-          std::to_string(number_at(job, "failures")),
-          last.empty() ? "-" : interval(number_at(last, "finished_unix_ms"), now_ms) + " ago",
+          std::to_string(number_in(job, "runs")),
+          std::to_string(number_in(job, "failures")),
+          last.empty() ? "-" : interval(number_in(last, "finished_unix_ms"), now_ms) + " ago",
           next_ms == 0 ? "-" : "in " + interval(now_ms, next_ms),
           last.empty() ? "-" : text_at(last, "result") + (reason.empty() ? "" : ": " + reason)};
 }
@@ -80,20 +80,20 @@ Report render_jobs(const boost::json::object& result, const Arguments&) {
     return std::ranges::any_of(jobs, [&job](const boost::json::value& each) {
       const auto& other = each.as_object();
       return text_at(other, "state") != "standby" && text_at(other, "name") == text_at(job, "name") &&
-             number_at(other, "group") == number_at(job, "group");
+             number_in(other, "group") == number_in(job, "group");
     });
   };
   for (const auto& each : jobs) {
     const auto& job = each.as_object();
     if (text_at(job, "state") == "standby" && active_elsewhere(job)) continue;
-    rows.push_back(row_of(job, number_at(result, "now_unix_ms")));
+    rows.push_back(row_of(job, number_in(result, "now_unix_ms")));
   }
   std::ranges::stable_sort(rows, {}, [](const auto& row) { return row.front(); });
   Table table({"JOB", "NODE", "GROUP", "STATE", "RUNS", "FAILURES", "LAST RUN", "NEXT RUN", "RESULT"}, {1, 2, 4, 5});
   for (auto& row : rows) table.add(std::move(row));
   Report report{table.text()};
   for (const auto& each : array_at(result, "failed_nodes")) {
-    report.text += fmt::format("Could not query node {}: {}\n", number_at(each.as_object(), "node"),
+    report.text += fmt::format("Could not query node {}: {}\n", number_in(each.as_object(), "node"),
                                text_at(each.as_object(), "error"));
     report.exit_code = ExitCode::failure;
   }

@@ -43,7 +43,7 @@ Result<object> request_rotate(const Arguments& arguments, const Environment& env
 }
 
 Report render_rotate(const object& result, const Arguments&) {
-  return {"Rewrapped " + format_count(number_at(result, "rewrapped_keys"), "key") + ".\n"};
+  return {"Rewrapped " + format_count(number_in(result, "rewrapped_keys"), "key") + ".\n"};
 }
 
 Result<object> request_dismiss(const Arguments& arguments, const Environment& environment) {

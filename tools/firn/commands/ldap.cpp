@@ -35,7 +35,7 @@ Result<object> request_ldap_confirm(const Arguments& arguments, const Environmen
 }
 
 Report render_ldap_confirm(const object& result, const Arguments&) {
-  const auto users = number_at(result, "users");
+  const auto users = number_in(result, "users");
   if (users == 0) return {"No removal is paused.\n"};
   return {"The next run of ldap-sync ends the access of up to " + std::to_string(users) + " users.\n"};
 }

@@ -37,7 +37,7 @@ std::string describe_action(const boost::json::object& action) {
 }
 
 std::string rule_table(const boost::json::object& result) {
-  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  const std::uint64_t now_ms = number_in(result, "now_unix_ms");
   Table table({"RULE", "PREFIX", "ACTION", "COUNT", "SIZE", "DUE NOW", "FIRST (UTC)", "LAST (UTC)"}, {3, 4, 5});
   for (const auto& each : array_at(result, "rules")) {
     const auto& rule = each.as_object();
@@ -45,14 +45,14 @@ std::string rule_table(const boost::json::object& result) {
     const std::string prefix = text_at(rule, "prefix");
     const auto actions = array_at(rule, "actions");
     if (actions.empty()) {
-      table.add({id, prefix, flag_at(rule, "enabled") ? "nothing pending" : "disabled", "-", "-", "-", "-", "-"});
+      table.add({id, prefix, flag_in(rule, "enabled") ? "nothing pending" : "disabled", "-", "-", "-", "-", "-"});
     }
     for (const auto& row : actions) {
       const auto& action = row.as_object();
-      table.add({id, prefix, describe_action(action), std::to_string(number_at(action, "count")),
-                 format_bytes(number_at(action, "bytes")), std::to_string(number_at(action, "due_now")),
-                 format_due_time(number_at(action, "first_unix_ms"), now_ms),
-                 format_due_time(number_at(action, "last_unix_ms"), now_ms)});
+      table.add({id, prefix, describe_action(action), std::to_string(number_in(action, "count")),
+                 format_bytes(number_in(action, "bytes")), std::to_string(number_in(action, "due_now")),
+                 format_due_time(number_in(action, "first_unix_ms"), now_ms),
+                 format_due_time(number_in(action, "last_unix_ms"), now_ms)});
     }
   }
   return table.text();
@@ -61,18 +61,18 @@ std::string rule_table(const boost::json::object& result) {
 Report render_lifecycle(const boost::json::object& result, const Arguments&) {
   if (array_at(result, "rules").empty()) return {"Bucket " + text_at(result, "bucket") + " has no lifecycle rules.\n"};
   std::string text = rule_table(result) + "\n";
-  const std::string examined = format_count(number_at(result, "examined_versions"), "version");
-  text += flag_at(result, "sample")
+  const std::string examined = format_count(number_in(result, "examined_versions"), "version");
+  text += flag_in(result, "sample")
               ? "This is a sample: only the first keys under each prefix were examined (" + examined + ").\n"
               : "Examined " + examined + ".\n";
-  if (const std::uint64_t kept = number_at(result, "table_versions"); kept != 0) {
+  if (const std::uint64_t kept = number_in(result, "table_versions"); kept != 0) {
     text += "Not counted: " + format_count(kept, "version") + " that Iceberg tables need.\n";
   }
   const auto scan = object_at(result, "scan");
-  text += flag_at(scan, "running") ? fmt::format("Scanning existing objects: {} of {} versions.\n",
-                                                 number_at(scan, "scanned_versions"), number_at(scan, "total_versions"))
+  text += flag_in(scan, "running") ? fmt::format("Scanning existing objects: {} of {} versions.\n",
+                                                 number_in(scan, "scanned_versions"), number_in(scan, "total_versions"))
                                    : "The scan of existing objects is complete.\n";
-  if (flag_at(result, "paused")) text += "WARNING: Lifecycle is paused on this node, because its clock may be wrong.\n";
+  if (flag_in(result, "paused")) text += "WARNING: Lifecycle is paused on this node, because its clock may be wrong.\n";
   for (const auto& note : array_at(result, "notes")) text += "Note: " + printable(note.as_string()) + "\n";
   for (const auto& warning : array_at(result, "warnings")) text += "WARNING: " + printable(warning.as_string()) + "\n";
   return {text};

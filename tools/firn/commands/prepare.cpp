@@ -60,7 +60,7 @@ PoolPlan plan_pool(const boost::json::object& status, const Arguments& arguments
     const auto matches = [&](const std::string& pattern) { return fnmatch(pattern.c_str(), address.c_str(), 0) == 0; };
     if (!matches(arguments.text("--pool"))) continue;
     const bool stays = std::ranges::any_of(arguments.list("--members"), matches);
-    (stays ? plan.staying : plan.surplus).push_back(number_at(each.as_object(), "node"));
+    (stays ? plan.staying : plan.surplus).push_back(number_in(each.as_object(), "node"));
   }
   return plan;
 }
@@ -130,10 +130,10 @@ class Preparation {
     if (text_at(own, "state") == "lost") return std::string();
     for (const auto& each : array_at(status, "nodes")) {
       if (text_at(each.as_object(), "state") != "lost") continue;
-      return fmt::format("node {} is unreachable", number_at(each.as_object(), "node"));
+      return fmt::format("node {} is unreachable", number_in(each.as_object(), "node"));
     }
     if (std::string why = text_at(status, "why_unknown"); !why.empty()) return why;
-    return std::string(number_at(status, "objects_below_full_redundancy") > 0 ? "some objects are degraded" : "");
+    return std::string(number_in(status, "objects_below_full_redundancy") > 0 ? "some objects are degraded" : "");
   }
 
   template <class Attempt>
@@ -229,9 +229,9 @@ Result<> check_room_without(const boost::json::object& status, const std::vector
   std::uint64_t live_bytes = 0, capacity_bytes = 0;
   for (const auto& each : array_at(status, "drives")) {
     const boost::json::object& drive = each.as_object();
-    live_bytes += number_at(drive, "live_bytes");
-    const bool stays = !flag_at(drive, "leaving") && std::ranges::count(nodes, number_at(drive, "node")) == 0;
-    if (stays) capacity_bytes += number_at(drive, "capacity_bytes");
+    live_bytes += number_in(drive, "live_bytes");
+    const bool stays = !flag_in(drive, "leaving") && std::ranges::count(nodes, number_in(drive, "node")) == 0;
+    if (stays) capacity_bytes += number_in(drive, "capacity_bytes");
   }
   if (live_bytes <= capacity_bytes / 10 * 9) return Unit{};
   return client_error(Errc::invalid_request,

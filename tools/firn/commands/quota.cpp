@@ -33,9 +33,9 @@ Result<object> request_quota(const Arguments& arguments, const Environment& envi
 }
 
 Report render_quota(const object& result, const Arguments&) {
-  const std::uint64_t quota = number_at(result, "quota_bytes");
+  const std::uint64_t quota = number_in(result, "quota_bytes");
   return {fmt::format("Bucket {} uses {} and has {}.\n", text_at(result, "bucket"),
-                      format_bytes(number_at(result, "used_bytes")),
+                      format_bytes(number_in(result, "used_bytes")),
                       quota == 0 ? "no quota" : "a quota of " + format_bytes(quota))};
 }
 

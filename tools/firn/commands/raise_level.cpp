@@ -12,7 +12,7 @@ Result<boost::json::object> request_raise_level(const Arguments& arguments, cons
 }
 
 Report render_raise_level(const boost::json::object& status, const Arguments&) {
-  return {fmt::format("The feature level is {}.\n", number_at(object_at(status, "metadata"), "feature_level"))};
+  return {fmt::format("The feature level is {}.\n", number_in(object_at(status, "metadata"), "feature_level"))};
 }
 
 }  // namespace

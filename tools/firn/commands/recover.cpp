@@ -207,7 +207,7 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
 Report render_survey(const boost::json::object& result, const Arguments& arguments) {
   std::string text;
   for (const auto& row : array_at(result, "nodes")) {
-    const std::uint64_t number = number_at(row.as_object(), "node");
+    const std::uint64_t number = number_in(row.as_object(), "node");
     text += fmt::format("{} {}.\n", number == 0 ? "The server" : fmt::format("Node {}", number),
                         text_at(row.as_object(), "state"));
   }
@@ -266,7 +266,7 @@ Report render_recovery(const boost::json::object& result, const Arguments& argum
   if (result.contains("awaits_start")) {
     return {"Start firnd within an hour. It restores the backup. Then repeat this command.\n"};
   }
-  if (!flag_at(result, "finished")) return {"No recovery is under way.\n"};
+  if (!flag_in(result, "finished")) return {"No recovery is under way.\n"};
   return {"The recovery is finished, and deletion has resumed.\n"};
 }
 

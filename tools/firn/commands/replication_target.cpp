@@ -60,12 +60,12 @@ Report render_replication_target_add(const object& result, const Arguments&) {
 }
 
 std::string lag_of(const object& bucket) {
-  if (flag_at(bucket, "scanning")) {
-    return "scanning, " + format_count(number_at(bucket, "scanned_objects"), "object") + " done";
+  if (flag_in(bucket, "scanning")) {
+    return "scanning, " + format_count(number_in(bucket, "scanned_objects"), "object") + " done";
   }
-  const auto changes = number_at(bucket, "lag_changes");
+  const auto changes = number_in(bucket, "lag_changes");
   if (changes == 0) return "none";
-  return format_count(changes, "change") + ", " + format_duration(number_at(bucket, "lag_seconds"));
+  return format_count(changes, "change") + ", " + format_duration(number_in(bucket, "lag_seconds"));
 }
 
 std::string problems_of(const std::string& target, const object& bucket) {
@@ -94,7 +94,7 @@ Report render_replication_target_list(const object& result, const Arguments&) {
     const object& target = each.as_object();
     const std::string name = text_at(target, "name");
     table.add({name, text_at(target, "arn"), text_at(target, "url")});
-    if (flag_at(target, "missing")) problems += name + ": the target was removed; add it again\n";
+    if (flag_in(target, "missing")) problems += name + ": the target was removed; add it again\n";
     for (const auto& row : array_at(target, "buckets")) {
       const object& bucket = row.as_object();
       streams.add(

@@ -23,7 +23,7 @@ namespace {
 /// Orders scrub results by their count of unreadable objects. An unknown count ranks above zero: it may hide some.
 std::pair<std::uint64_t, bool> unreadable_rank(const boost::json::object& scrub) {
   const auto* const count = scrub.if_contains("objects_unreadable");
-  return {number_at(scrub, "objects_unreadable"), count == nullptr || count->is_null()};
+  return {number_in(scrub, "objects_unreadable"), count == nullptr || count->is_null()};
 }
 
 constexpr Option kScrubOptions[]{
@@ -39,7 +39,7 @@ class ScrubProgress {
   Result<boost::json::object> run(const AdminClient& server, std::uint64_t node, const JobRequest& job) {
     auto result = run_job(server, job, [this, node](const auto& progress) { update(node, activity_of({}, progress)); });
     std::uint64_t bytes = 0;
-    for (const auto& drive : array_at(result.value_or({}), "drives")) bytes += number_at(drive.as_object(), "bytes");
+    for (const auto& drive : array_at(result.value_or({}), "drives")) bytes += number_in(drive.as_object(), "bytes");
     update(node, {.done = bytes, .total = bytes});
     return result;
   }
@@ -83,9 +83,9 @@ std::string scrubbed_drives_table(const boost::json::object& scrub) {
   Table table({"DRIVE", "RECORDS", "READ", "DAMAGED", ""}, {0, 1, 2, 3});
   for (const auto& drive : array_at(scrub, "drives")) {
     const auto& row = drive.as_object();
-    const std::string node = row.contains("node") ? fmt::format("node {} ", number_at(row, "node")) : "";
-    table.add({std::to_string(number_at(row, "drive")), std::to_string(number_at(row, "records")),
-               format_bytes(number_at(row, "bytes")), std::to_string(number_at(row, "damaged")),
+    const std::string node = row.contains("node") ? fmt::format("node {} ", number_in(row, "node")) : "";
+    table.add({std::to_string(number_in(row, "drive")), std::to_string(number_in(row, "records")),
+               format_bytes(number_in(row, "bytes")), std::to_string(number_in(row, "damaged")),
                node + text_at(row, "error")});
   }
   return table.text();
@@ -95,9 +95,9 @@ Report render_scrub(const boost::json::object& scrub, const Arguments&) {
   std::string text = scrubbed_drives_table(scrub);
   for (const auto& each : array_at(scrub, "unchecked_nodes")) {
     const auto& node = each.as_object();
-    text += fmt::format("NODE {} WAS NOT SCRUBBED: {}\n", number_at(node, "node"), text_at(node, "why"));
+    text += fmt::format("NODE {} WAS NOT SCRUBBED: {}\n", number_in(node, "node"), text_at(node, "why"));
   }
-  const auto damaged = number_at(scrub, "damaged");
+  const auto damaged = number_in(scrub, "damaged");
   const bool complete = read_all(scrub);
   const std::string unreadable = unreadable_summary(scrub);
   if (damaged == 0) {
@@ -117,9 +117,9 @@ std::vector<NodeScrub> nodes_to_scrub(const boost::json::object& status) {
   std::vector<NodeScrub> nodes;
   for (const auto& each : array_at(status, "nodes")) {
     const auto& node = each.as_object();
-    if (number_at(node, "drives") == 0) continue;
+    if (number_in(node, "drives") == 0) continue;
     const bool here = text_at(node, "state") == "here";
-    nodes.push_back({number_at(node, "node"), here ? std::string() : text_at(node, "address"), {}});
+    nodes.push_back({number_in(node, "node"), here ? std::string() : text_at(node, "address"), {}});
   }
   return nodes;
 }
@@ -142,7 +142,7 @@ boost::json::object merge_scrubs(const std::vector<NodeScrub>& nodes) {
       unchecked.push_back(boost::json::object{{"node", node.node}, {"why", node.answer.error().message}});
       continue;
     }
-    damaged += number_at(*node.answer, "damaged");
+    damaged += number_in(*node.answer, "damaged");
     if (worst == nullptr || unreadable_rank(*node.answer) > unreadable_rank(*worst)) worst = &*node.answer;
     for (auto& drive : array_at(*node.answer, "drives")) {
       drive.as_object()["node"] = node.node;

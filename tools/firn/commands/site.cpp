@@ -77,8 +77,8 @@ Result<object> settings_of(const Arguments& arguments) {
 
 std::string describe_site(const object& site) {
   const std::string buckets =
-      flag_at(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket");
-  const std::uint64_t rate = number_at(site, "bytes_per_second");
+      flag_in(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket");
+  const std::uint64_t rate = number_in(site, "bytes_per_second");
   std::string text = fmt::format("Site {} at {} takes {}{}.\n", text_at(site, "name"), text_at(site, "url"), buckets,
                                  rate == 0 ? "" : fmt::format(", at up to {}/s", format_bytes(rate)));
   for (const auto& warning : array_at(site, "warnings")) text += "Warning: " + printable(warning.as_string()) + "\n";
@@ -134,9 +134,9 @@ Result<object> request_site_remove(const Arguments& arguments, const Environment
 }
 
 Report render_site_remove(const object& result, const Arguments&) {
-  if (flag_at(result, "detached")) {
+  if (flag_in(result, "detached")) {
     return {fmt::format("Detached {}: now writable, and no longer replicated.\n",
-                        format_count(number_at(result, "buckets"), "bucket"))};
+                        format_count(number_in(result, "buckets"), "bucket"))};
   }
   return {
       fmt::format("Removed site {0}. It keeps its replicas, read-only. To make them writable, run there: "

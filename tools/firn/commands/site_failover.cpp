@@ -41,11 +41,11 @@ std::string format_names(const boost::json::array& names) {
 std::string describe_step(const Json& step) {
   const std::string state = text_at(step, "state"), site = text_at(step, "site");
   if (state == "syncing") return fmt::format("{} is still syncing {}", site, format_names(array_at(step, "syncing")));
-  const std::string lag = fmt::format("{} and {} behind", format_count(number_at(step, "lag_changes"), "change"),
-                                      format_bytes(number_at(step, "lag_bytes")));
+  const std::string lag = fmt::format("{} and {} behind", format_count(number_in(step, "lag_changes"), "change"),
+                                      format_bytes(number_in(step, "lag_bytes")));
   if (state == "catching_up") return fmt::format("Waiting for {} to catch up: {}. Writes continue", site, lag);
-  return fmt::format("Writes are paused: {} has {} of {}, and is {}", site, number_at(step, "writable"),
-                     format_count(number_at(step, "buckets"), "bucket"), lag);
+  return fmt::format("Writes are paused: {} has {} of {}, and is {}", site, number_in(step, "writable"),
+                     format_count(number_in(step, "buckets"), "bucket"), lag);
 }
 
 Error unfinished(const std::string& why, bool handed_over) {
@@ -98,8 +98,8 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
 
 Report render_switchover(const Json& result, const Arguments&) {
   std::string out = fmt::format("{} is now the writer of {}. Point clients at it.\n", text_at(result, "site"),
-                                format_count(number_at(result, "buckets"), "bucket"));
-  if (const std::uint64_t others = number_at(result, "other_writers"); others != 0) {
+                                format_count(number_in(result, "buckets"), "bucket"));
+  if (const std::uint64_t others = number_in(result, "other_writers"); others != 0) {
     out += fmt::format("Not moved, because a third site is the writer: {}\n", format_count(others, "bucket"));
   }
   return {out};
@@ -117,24 +117,24 @@ Result<Json> promote(const Arguments& arguments, const Environment& environment)
 }
 
 std::string format_time_field(const Json& row, std::string_view field, const Json& result) {
-  const std::uint64_t time_ms = number_at(row, field);
-  return time_ms == 0 ? "unknown" : format_relative(time_ms, number_at(result, "now_unix_ms"));
+  const std::uint64_t time_ms = number_in(row, field);
+  return time_ms == 0 ? "unknown" : format_relative(time_ms, number_in(result, "now_unix_ms"));
 }
 
 /// The buckets that miss the most come first.
 std::string format_losses(const Json& result) {
   std::vector<Json> rows;
   for (const auto& row : array_at(result, "buckets")) rows.push_back(row.as_object());
-  std::ranges::stable_sort(rows, std::greater(), [](const Json& row) { return number_at(row, "missing_changes"); });
+  std::ranges::stable_sort(rows, std::greater(), [](const Json& row) { return number_in(row, "missing_changes"); });
   Table table({"BUCKET", "PREVIOUS WRITER", "LAST APPLIED CHANGE", "LAST KNOWN LAG"});
   for (std::size_t i = 0; i < std::min(rows.size(), kRowsMax); ++i) {
     const Json& row = rows[i];
     std::string lag = "none";
-    if (const std::uint64_t changes = number_at(row, "missing_changes"); changes != 0) {
+    if (const std::uint64_t changes = number_in(row, "missing_changes"); changes != 0) {
       lag = fmt::format("{}, {} behind {}", format_count(changes, "change"),
-                        format_bytes(number_at(row, "missing_bytes")), text_at(row, "ahead_site"));
+                        format_bytes(number_in(row, "missing_bytes")), text_at(row, "ahead_site"));
     }
-    if (const std::uint64_t holes = number_at(row, "holes"); holes != 0) {
+    if (const std::uint64_t holes = number_in(row, "holes"); holes != 0) {
       lag += "; " + format_count(holes, "skipped version");
     }
     table.add({text_at(row, "name"), text_at(row, "previous_writer"),
@@ -145,8 +145,8 @@ std::string format_losses(const Json& result) {
 
 std::string format_previous_writer(const Json& site, const Json& result) {
   const std::string name = text_at(site, "name");
-  if (flag_at(site, "informed")) return name + " is fenced: it accepts no more writes.\n";
-  if (flag_at(site, "reachable") && !flag_at(result, "promoted")) {
+  if (flag_in(site, "informed")) return name + " is fenced: it accepts no more writes.\n";
+  if (flag_in(site, "reachable") && !flag_in(result, "promoted")) {
     return fmt::format("{} is reachable. `firn site switchover {}` loses nothing.\n", name, text_at(result, "site"));
   }
   return fmt::format(
@@ -157,18 +157,18 @@ std::string format_previous_writer(const Json& site, const Json& result) {
 
 Report render_promotion(const Json& result, const Arguments&) {
   const std::size_t count = array_at(result, "buckets").size();
-  const bool promoted = flag_at(result, "promoted");
+  const bool promoted = flag_in(result, "promoted");
   const std::string site = text_at(result, "site");
   std::string out;
   if (count == 0) {
     out = fmt::format("No replica to promote. {} already writes {}.\n", site,
-                      format_count(number_at(result, "already_writable"), "bucket"));
+                      format_count(number_in(result, "already_writable"), "bucket"));
   } else {
     out = fmt::format("{} {} the writer of {}.\n\n{}\n", site, promoted ? "is now" : "would become",
                       format_count(count, "bucket"), format_losses(result));
   }
   for (const auto& peer : array_at(result, "sites")) {
-    if (flag_at(peer.as_object(), "previous_writer")) out += format_previous_writer(peer.as_object(), result);
+    if (flag_in(peer.as_object(), "previous_writer")) out += format_previous_writer(peer.as_object(), result);
   }
   if (const auto syncing = array_at(result, "syncing"); !syncing.empty()) {
     out += fmt::format("NOT PROMOTED, because the first sync has not finished: {}\n", format_names(syncing));

@@ -43,7 +43,7 @@ Report render_site_resync(const object& result, const Arguments& arguments) {
   std::string text = arguments.flag("--wait")
                          ? fmt::format("Finished the resync of {}.\n", subject)
                          : fmt::format("Started a resync of {}. To follow it, run: firn site status\n", subject);
-  if (flag_at(result, "keeps_own_changes")) {
+  if (flag_in(result, "keeps_own_changes")) {
     text += fmt::format("Versions that only this site has will be kept in a bucket {}-returned-N.\n", bucket);
   }
   return {text};
@@ -65,7 +65,7 @@ Result<object> request_block(const Arguments& arguments, const Environment& envi
 
 Report render_block(const object& result, const Arguments&) {
   const std::string key = text_at(result, "key");
-  if (!flag_at(result, "blocked")) return {fmt::format("This site no longer blocks the access key {}.\n", key)};
+  if (!flag_in(result, "blocked")) return {fmt::format("This site no longer blocks the access key {}.\n", key)};
   return {fmt::format("The access key {} is blocked at this site only. Revoke it at the home site too.\n", key)};
 }
 

@@ -33,13 +33,13 @@ std::string sites_text(const object& status, std::string& notes) {
     const object& site = each.as_object();
     const std::string name = text_at(site, "name");
     std::string contact = name == text_at(status, "site") ? "this site" : "ok";
-    if (!flag_at(site, "reachable")) {
+    if (!flag_in(site, "reachable")) {
       contact = is_known(site, "last_contact_unix_ms")
-                    ? "none since " + format_time(number_at(site, "last_contact_unix_ms"))
+                    ? "none since " + format_time(number_in(site, "last_contact_unix_ms"))
                     : "never";
     }
     table.add({name == text_at(status, "home") ? name + " (home)" : name, text_at(site, "url"),
-               flag_at(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket"),
+               flag_in(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket"),
                contact});
     if (const std::string problem = text_at(site, "problem"); !problem.empty()) {
       notes += fmt::format("Site {}: {}\n", name, problem);
@@ -53,14 +53,14 @@ std::string lag_text(const object& replica) {
   if (state == "in_sync") return "none";
   if (state == "unknown") {
     if (!is_known(replica, "unknown_since_unix_ms")) return "unknown";
-    std::string text = "unknown since " + format_time(number_at(replica, "unknown_since_unix_ms"));
+    std::string text = "unknown since " + format_time(number_in(replica, "unknown_since_unix_ms"));
     if (!is_known(replica, "last_known_lag")) return text;
-    return text + ", at least " + format_count(number_at(object_at(replica, "last_known_lag"), "changes"), "change");
+    return text + ", at least " + format_count(number_in(object_at(replica, "last_known_lag"), "changes"), "change");
   }
   if (!is_known(replica, "lag_changes")) return "-";
-  std::string text = format_count(number_at(replica, "lag_changes"), "change");
-  if (is_known(replica, "lag_bytes")) text += ", " + format_bytes(number_at(replica, "lag_bytes"));
-  if (is_known(replica, "lag_seconds")) text += ", " + format_duration(number_at(replica, "lag_seconds"));
+  std::string text = format_count(number_in(replica, "lag_changes"), "change");
+  if (is_known(replica, "lag_bytes")) text += ", " + format_bytes(number_in(replica, "lag_bytes"));
+  if (is_known(replica, "lag_seconds")) text += ", " + format_duration(number_in(replica, "lag_seconds"));
   return text;
 }
 
@@ -69,9 +69,9 @@ std::string state_text(const object& replica) {
   if (state == "in_sync") return "in sync";
   const object sync = object_at(replica, "sync");
   if (!is_known(sync, "total_versions")) return state;
-  return fmt::format("{}: {} of {}, {} of {}", state, number_at(sync, "versions"),
-                     format_count(number_at(sync, "total_versions"), "version"), format_bytes(number_at(sync, "bytes")),
-                     format_bytes(number_at(sync, "total_bytes")));
+  return fmt::format("{}: {} of {}, {} of {}", state, number_in(sync, "versions"),
+                     format_count(number_in(sync, "total_versions"), "version"), format_bytes(number_in(sync, "bytes")),
+                     format_bytes(number_in(sync, "total_bytes")));
 }
 
 std::string replica_notes(const std::string& bucket, const object& replica) {
@@ -82,10 +82,10 @@ std::string replica_notes(const std::string& bucket, const object& replica) {
       !problem.empty() && text_at(replica, "state") != "unknown") {
     notes += subject + problem + "\n";
   }
-  if (const std::uint64_t holes = number_at(replica, "holes"); holes > 0) {
+  if (const std::uint64_t holes = number_in(replica, "holes"); holes > 0) {
     notes += subject + format_count(holes, "version") + " skipped; firn site verify lists them\n";
   }
-  if (const std::uint64_t resyncs = number_at(replica, "resyncs"); resyncs > 0) {
+  if (const std::uint64_t resyncs = number_in(replica, "resyncs"); resyncs > 0) {
     notes += subject + format_count(resyncs, "resync") + " so far\n";
   }
   return notes;
@@ -103,7 +103,7 @@ std::string buckets_text(const object& status, std::string& notes) {
       table.add({name, text_at(bucket, "writer"), text_at(replica, "site"), state_text(replica), lag_text(replica)});
       notes += replica_notes(name, replica);
     }
-    if (flag_at(bucket, "maintenance_paused")) {
+    if (flag_in(bucket, "maintenance_paused")) {
       notes += fmt::format("Bucket {}: table cleanup is paused after a promotion; run firn site resume at {}\n", name,
                            text_at(bucket, "writer"));
     }
@@ -118,7 +118,7 @@ std::string local_text(const object& status) {
   std::size_t ordinary = 0;
   for (const auto& each : buckets) {
     const object& bucket = each.as_object();
-    if (flag_at(bucket, "returned") || ++ordinary <= kLocalRowsMax)
+    if (flag_in(bucket, "returned") || ++ordinary <= kLocalRowsMax)
       table.add({text_at(bucket, "name"), text_at(bucket, "reason")});
   }
   const std::string more =

@@ -39,9 +39,9 @@ std::string title_of(const object& replica) {
 }
 
 std::string counts_of(const object& replica) {
-  std::string text = format_count(number_at(replica, "versions"), "version") + ", " +
-                     format_count(number_at(replica, "settings"), "setting");
-  if (const auto bytes = number_at(replica, "hashed_bytes"); bytes > 0) text += ", " + format_bytes(bytes) + " hashed";
+  std::string text = format_count(number_in(replica, "versions"), "version") + ", " +
+                     format_count(number_in(replica, "settings"), "setting");
+  if (const auto bytes = number_in(replica, "hashed_bytes"); bytes > 0) text += ", " + format_bytes(bytes) + " hashed";
   return text;
 }
 
@@ -70,7 +70,7 @@ void verify_replica(const AdminClient& server, const Arguments& arguments, Progr
       break;
     }
     cursor = text_at(*step, "cursor");
-    for (const std::string_view name : kCounts) replica[name] = number_at(replica, name) + number_at(*step, name);
+    for (const std::string_view name : kCounts) replica[name] = number_in(replica, name) + number_in(*step, name);
     for (const auto& each : array_at(*step, "differences")) {
       if (++count <= kListedMax) differences.push_back(each);
     }
@@ -78,7 +78,7 @@ void verify_replica(const AdminClient& server, const Arguments& arguments, Progr
       const std::string name = text_at(hole.as_object(), "version") + " " + text_at(hole.as_object(), "key");
       if (known_holes.insert(name).second) holes.push_back(hole);
     }
-    progress.update({title, number_at(replica, "versions"), 0, "versions", format_count(count, "difference")});
+    progress.update({title, number_in(replica, "versions"), 0, "versions", format_count(count, "difference")});
     if (std::chrono::steady_clock::now() - shown < kProgressInterval || arguments.flag("--json")) continue;
     shown = std::chrono::steady_clock::now();
     progress.log(
@@ -102,7 +102,7 @@ Result<object> request_site_verify(const Arguments& arguments, const Environment
     object& replica = replicas[i].as_object();
     const std::string title = fmt::format("Verifying {} ({} of {})", title_of(replica), i + 1, replicas.size());
     verify_replica(server, arguments, progress, title, replica);
-    differences += number_at(replica, "difference_count");
+    differences += number_in(replica, "difference_count");
     complete = complete && replica["error"].is_null();
   }
   result["replicas"] = std::move(replicas);
@@ -120,7 +120,7 @@ std::string subject_of(const object& row) {
 }
 
 std::string replica_lines(const object& replica) {
-  const auto count = number_at(replica, "difference_count");
+  const auto count = number_in(replica, "difference_count");
   std::string text = fmt::format("{} (writer {}): {}, {}\n", title_of(replica), text_at(replica, "writer"),
                                  counts_of(replica), format_count(count, "difference"));
   const auto differences = array_at(replica, "differences");
@@ -133,7 +133,7 @@ std::string replica_lines(const object& replica) {
     text +=
         fmt::format("  {}: a hole, skipped by an operator or while the site was full\n", subject_of(hole.as_object()));
   }
-  if (const auto unhashed = number_at(replica, "unhashed_versions"); unhashed > 0) {
+  if (const auto unhashed = number_in(replica, "unhashed_versions"); unhashed > 0) {
     text += fmt::format("  not hashed: {} written or removed during the check\n", format_count(unhashed, "version"));
   }
   if (const auto error = text_at(replica, "error"); !error.empty()) text += fmt::format("  incomplete: {}\n", error);
@@ -147,10 +147,10 @@ Report render_site_verify(const object& result, const Arguments&) {
   for (const auto& problem : array_at(result, "problems")) {
     text += fmt::format("Incomplete: {}\n", printable(std::string(problem.as_string())));
   }
-  if (const auto count = number_at(result, "difference_count"); count > 0) {
+  if (const auto count = number_in(result, "difference_count"); count > 0) {
     return {text + format_count(count, "difference") + " found.\n", ExitCode::damage_found};
   }
-  if (!flag_at(result, "complete")) return {text + "The verification is incomplete.\n", ExitCode::failure};
+  if (!flag_in(result, "complete")) return {text + "The verification is incomplete.\n", ExitCode::failure};
   return {text + (replicas.empty() ? "No bucket is replicated.\n" : "No differences found.\n")};
 }
 

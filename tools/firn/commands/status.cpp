@@ -25,32 +25,32 @@ std::string exact_time(std::uint64_t seconds) {
 std::string repair_line(const boost::json::object& status) {
   const auto repair = object_at(status, "repair");
   std::string line = text_at(repair, "state");
-  if (const auto owed = number_at(repair, "extents_owed"); owed > 0) {
-    line += fmt::format("; {}{} ({}) with missing shards", flag_at(repair, "more_are_owed") ? "more than " : "",
-                        format_count(owed, "extent"), format_bytes(number_at(repair, "bytes_owed")));
-    const auto waiting = number_at(repair, "extents_waiting_for_a_drive");
+  if (const auto owed = number_in(repair, "extents_owed"); owed > 0) {
+    line += fmt::format("; {}{} ({}) with missing shards", flag_in(repair, "more_are_owed") ? "more than " : "",
+                        format_count(owed, "extent"), format_bytes(number_in(repair, "bytes_owed")));
+    const auto waiting = number_in(repair, "extents_waiting_for_a_drive");
     if (waiting > 0) line += fmt::format(", {} of them on a drive that is out", waiting);
-    if (const auto lost = number_at(repair, "extents_lost"); lost > 0) {
+    if (const auto lost = number_in(repair, "extents_lost"); lost > 0) {
       line += fmt::format(", {} of them cannot be rebuilt", lost);
     }
   }
   const auto growth = object_at(status, "growth");
   // Older servers do not report how much of the queue can be rebuilt.
-  const auto bytes = number_at(repair, repair.contains("bytes_repairable") ? "bytes_repairable" : "bytes_owed");
-  if (const auto rate = number_at(growth, "repair_bytes_per_second"); rate > 0 && bytes > 0) {
-    line += fmt::format("; {}{} at {}/s", flag_at(repair, "more_are_owed") ? "more than " : "",
+  const auto bytes = number_in(repair, repair.contains("bytes_repairable") ? "bytes_repairable" : "bytes_owed");
+  if (const auto rate = number_in(growth, "repair_bytes_per_second"); rate > 0 && bytes > 0) {
+    line += fmt::format("; {}{} at {}/s", flag_in(repair, "more_are_owed") ? "more than " : "",
                         format_duration(bytes / rate), format_bytes(rate));
   }
-  line += fmt::format("; {} ({}) repaired{} since startup", number_at(repair, "extents_repaired"),
-                      format_bytes(number_at(repair, "bytes_repaired")), growth.empty() ? "" : " by this node");
-  if (const auto failed = number_at(repair, "repairs_failed"); failed > 0) {
+  line += fmt::format("; {} ({}) repaired{} since startup", number_in(repair, "extents_repaired"),
+                      format_bytes(number_in(repair, "bytes_repaired")), growth.empty() ? "" : " by this node");
+  if (const auto failed = number_in(repair, "repairs_failed"); failed > 0) {
     line += fmt::format(", {} failed", format_count(failed, "attempt"));
   }
   return line;
 }
 
 std::string failing_repairs_line(const boost::json::object& status) {
-  const auto failing = number_at(object_at(status, "repair"), "extents_failing");
+  const auto failing = number_in(object_at(status, "repair"), "extents_failing");
   if (failing == 0) return {};
   return fmt::format("repair    FAILING for {}; see the server log\n", format_count(failing, "extent"));
 }
@@ -60,7 +60,7 @@ std::string objects_lines(const boost::json::object& status) {
     return "objects   below full redundancy: unknown (" + unknown + ")\nobjects   unreadable: unknown\n";
   }
   const std::string unreadable = unreadable_summary(status);
-  return fmt::format("objects   {} below full redundancy\n", number_at(status, "objects_below_full_redundancy")) +
+  return fmt::format("objects   {} below full redundancy\n", number_in(status, "objects_below_full_redundancy")) +
          (unreadable.empty() ? "" : "objects   " + unreadable + "\n");
 }
 
@@ -69,8 +69,8 @@ std::string absent_line(const boost::json::object& status) {
   boost::json::array absent;
   for (const auto& each : array_at(status, "drives")) {
     const auto& drive = each.as_object();
-    if (text_at(drive, "state") == "in" || number_at(drive, "places") == 0) continue;
-    absent.emplace_back(number_at(drive, "drive"));
+    if (text_at(drive, "state") == "in" || number_in(drive, "places") == 0) continue;
+    absent.emplace_back(number_in(drive, "drive"));
   }
   if (absent.empty()) return {};
   std::string line =
@@ -79,17 +79,17 @@ std::string absent_line(const boost::json::object& status) {
   if (const std::string blocker = text_at(growth, "rebuild_blocked_by"); !blocker.empty()) {
     return line + ": no rebuild on other drives, because " + blocker;
   }
-  const auto timeout = number_at(growth, "gives_up_after_seconds");
+  const auto timeout = number_in(growth, "gives_up_after_seconds");
   if (timeout == 0) return line;
   line += ": rebuild on other drives starts after " + exact_time(timeout) + " offline";
-  const auto sets = number_at(growth, "sets_without_read_quorum");
+  const auto sets = number_in(growth, "sets_without_read_quorum");
   return sets == 0 ? line : line + ", except for " + format_count(sets, "set") + " with too few shards online";
 }
 
 /// Empty unless a reconciliation is pending.
 std::string reconciliation_lines(const boost::json::object& status) {
   const auto* const field = status.if_contains("reconciliation");
-  if (field == nullptr || !field->is_object() || !flag_at(field->as_object(), "pending")) return {};
+  if (field == nullptr || !field->is_object() || !flag_in(field->as_object(), "pending")) return {};
   const auto drives = array_at(field->as_object(), "waiting_for_drives");
   std::string step = "checking the drives";
   if (!drives.empty()) {
@@ -103,16 +103,16 @@ std::string reconciliation_lines(const boost::json::object& status) {
 }
 
 std::string narrow_summary(const boost::json::object& growth) {
-  const auto bytes = number_at(growth, "bytes_in_narrow_sets");
+  const auto bytes = number_in(growth, "bytes_in_narrow_sets");
   if (bytes == 0) return {};
   return fmt::format("; {}{} written as {} during an outage",
-                     flag_at(growth, "more_in_narrow_sets") ? "more than " : "", format_bytes(bytes),
+                     flag_in(growth, "more_in_narrow_sets") ? "more than " : "", format_bytes(bytes),
                      text_at(growth, "narrow_erasure"));
 }
 
 /// Nothing until all drives have told their size.
 std::string room_line(const boost::json::object& growth) {
-  const auto capacity = number_at(growth, "capacity_bytes"), usable = number_at(growth, "usable_bytes");
+  const auto capacity = number_in(growth, "capacity_bytes"), usable = number_in(growth, "usable_bytes");
   if (capacity == 0) return {};
   const bool bounded = usable < capacity - capacity / 20;
   std::string line = "capacity  " + format_bytes(capacity);
@@ -131,20 +131,20 @@ std::size_t drives_in(const boost::json::array& drives) {
 bool is_whole(const boost::json::object& status) {
   const auto drives = array_at(status, "drives");
   return drives_in(drives) == drives.size() && text_at(status, "why_unknown").empty() &&
-         number_at(status, "objects_below_full_redundancy") == 0;
+         number_in(status, "objects_below_full_redundancy") == 0;
 }
 
 /// Nothing where no node has told where it stands.
 std::string zones_line(const boost::json::object& status) {
   const auto growth = object_at(status, "growth");
-  const auto zones = number_at(growth, "zones"), bound = number_at(growth, "sets_in_a_zone");
+  const auto zones = number_in(growth, "zones"), bound = number_in(growth, "sets_in_a_zone");
   if (zones == 0) {
     const auto missing = array_at(growth, "nodes_without_zone");
     if (missing.empty()) return {};
     return "zones     inactive until every node has --zone; missing on nodes: " + format_numbers(missing) + "\n";
   }
   std::string line = "zones     " + std::to_string(zones);
-  if (!flag_at(growth, "zones_suffice")) {
+  if (!flag_in(growth, "zones_suffice")) {
     line += ", too few to tolerate a zone failure";
   } else if (bound > 0) {
     line += fmt::format("; AT RISK: {} would not survive a zone failure", format_count(bound, "set"));
@@ -154,25 +154,25 @@ std::string zones_line(const boost::json::object& status) {
   }
   for (const auto& each : array_at(status, "nodes")) {
     const auto& node = each.as_object();
-    if (!text_at(node, "zone").empty() || number_at(node, "drives") == 0) continue;
-    line += fmt::format("; node {} receives no data until it has --zone", number_at(node, "node"));
+    if (!text_at(node, "zone").empty() || number_in(node, "drives") == 0) continue;
+    line += fmt::format("; node {} receives no data until it has --zone", number_in(node, "node"));
   }
   return line + "\n";
 }
 
 std::string full(const boost::json::object& drive) {
-  const auto capacity = number_at(drive, "capacity_bytes");
+  const auto capacity = number_in(drive, "capacity_bytes");
   if (capacity == 0) return "-";
-  return std::to_string((number_at(drive, "allocated_bytes") * 100 + capacity / 2) / capacity) + "%";
+  return std::to_string((number_in(drive, "allocated_bytes") * 100 + capacity / 2) / capacity) + "%";
 }
 
 std::string metadata_line(const boost::json::object& metadata) {
   std::string line = "on drives " + format_numbers(array_at(metadata, "drives"));
-  if (!flag_at(metadata, "full_size")) line += "; DEGRADED: too few copies";
-  if (flag_at(metadata, "short_of_space")) line += "; FULL: requests that add data are rejected";
-  if (flag_at(metadata, "failed")) line += "; FAILED: changes are rejected";
+  if (!flag_in(metadata, "full_size")) line += "; DEGRADED: too few copies";
+  if (flag_in(metadata, "short_of_space")) line += "; FULL: requests that add data are rejected";
+  if (flag_in(metadata, "failed")) line += "; FAILED: changes are rejected";
   // Servers of older releases don't say.
-  if (const auto level = number_at(metadata, "feature_level"); level > 0)
+  if (const auto level = number_in(metadata, "feature_level"); level > 0)
     line += fmt::format("; feature level {}", level);
   return line;
 }
@@ -182,8 +182,8 @@ std::string groups_lines(const boost::json::array& groups) {
   std::string text;
   for (const auto& each : groups) {
     const auto& group = each.as_object();
-    const auto leader = number_at(group, "leader");
-    text += fmt::format("group {:<4}{}; {}\n", number_at(group, "group"), metadata_line(group),
+    const auto leader = number_in(group, "leader");
+    text += fmt::format("group {:<4}{}; {}\n", number_in(group, "group"), metadata_line(group),
                         leader == 0 ? "NO LEADER" : fmt::format("leader: node {}", leader));
   }
   return text;
@@ -198,13 +198,13 @@ std::string drives_table(const boost::json::array& drives) {
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
     const bool known = drive.contains("capacity_bytes");
-    const auto size = [&](const char* name) { return known ? format_bytes(number_at(drive, name)) : std::string("-"); };
+    const auto size = [&](const char* name) { return known ? format_bytes(number_in(drive, name)) : std::string("-"); };
     const auto count = [&](const char* name) {
-      return drive.contains(name) ? std::to_string(number_at(drive, name)) : std::string("-");
+      return drive.contains(name) ? std::to_string(number_in(drive, name)) : std::string("-");
     };
     const std::string why = text_at(drive, "why");
-    std::vector<std::string> row{std::to_string(number_at(drive, "drive")),
-                                 text_at(drive, "state") + (flag_at(drive, "leaving") ? ", draining" : ""),
+    std::vector<std::string> row{std::to_string(number_in(drive, "drive")),
+                                 text_at(drive, "state") + (flag_in(drive, "leaving") ? ", draining" : ""),
                                  size("capacity_bytes"),
                                  size("allocated_bytes"),
                                  full(drive),
@@ -219,8 +219,8 @@ std::string drives_table(const boost::json::array& drives) {
 }
 
 std::string writes_line(const boost::json::object& status) {
-  if (!flag_at(status, "write_quorum")) return "writes are REJECTED";
-  const bool full = status.contains("room") && !flag_at(status, "room");  // Older servers don't say.
+  if (!flag_in(status, "write_quorum")) return "writes are REJECTED";
+  const bool full = status.contains("room") && !flag_in(status, "room");  // Older servers don't say.
   if (full) return "FULL: uploads larger than 16 KiB are rejected";
   return text_at(object_at(status, "site"), "role") == "replica" ? "read-only replica" : "accepting writes";
 }
@@ -229,8 +229,8 @@ std::string site_line(const boost::json::object& status) {
   const auto site = object_at(status, "site");
   if (site.empty()) return {};
   return fmt::format("site      {}, {}: writer of {}, replica of {}; the home site is {}\n", text_at(site, "name"),
-                     text_at(site, "role"), format_count(number_at(site, "written_buckets"), "bucket"),
-                     number_at(site, "replica_buckets"), text_at(site, "home"));
+                     text_at(site, "role"), format_count(number_in(site, "written_buckets"), "bucket"),
+                     number_in(site, "replica_buckets"), text_at(site, "home"));
 }
 
 /// Nothing for io_uring, the default.
@@ -260,8 +260,8 @@ std::string node_state(const boost::json::object& node) {
 std::string backup_line(const boost::json::object& status) {
   const auto schedule = object_at(status, "backup"), last = object_at(schedule, "last");
   if (schedule.empty()) return {};
-  const std::string age = last.empty() ? "none yet" : format_duration(number_at(last, "age_seconds")) + " ago";
-  return fmt::format("backup    {}; every {} to {}\n", age, format_duration(number_at(schedule, "interval_seconds")),
+  const std::string age = last.empty() ? "none yet" : format_duration(number_in(last, "age_seconds")) + " ago";
+  return fmt::format("backup    {}; every {} to {}\n", age, format_duration(number_in(schedule, "interval_seconds")),
                      text_at(schedule, "target"));
 }
 
@@ -271,10 +271,10 @@ std::string nodes_table(const boost::json::array& nodes) {
     const auto& node = each.as_object();
     const std::string why = text_at(node, "why");
     const std::string zone = text_at(node, "zone");
-    table.add({std::to_string(number_at(node, "node")), zone.empty() ? "-" : zone, node_state(node),
-               fmt::format("{} of {}", number_at(node, "drives_in"), number_at(node, "drives")),
-               flag_at(node, "leads")   ? "leader"
-               : flag_at(node, "votes") ? "voter"
+    table.add({std::to_string(number_in(node, "node")), zone.empty() ? "-" : zone, node_state(node),
+               fmt::format("{} of {}", number_in(node, "drives_in"), number_in(node, "drives")),
+               flag_in(node, "leads")   ? "leader"
+               : flag_in(node, "votes") ? "voter"
                                         : "non-voter",
                text_at(node, "address") + (why.empty() ? "" : " (" + why + ")") + clock_note(node)});
   }
@@ -321,7 +321,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   if (status.contains("growth"))
     text += "rebalance " + rebalance_summary(status) + narrow_summary(object_at(status, "growth")) + "\n";
   const auto groups = array_at(status, "metadata_groups");
-  const bool led = groups.empty() || number_at(groups.front().as_object(), "leader") != 0;
+  const bool led = groups.empty() || number_in(groups.front().as_object(), "leader") != 0;
   text += groups.size() > 1 ? groups_lines(groups) + "\n"
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
                                   (led ? "" : "; NO LEADER: too few voters are reachable") + "\n\n";
@@ -334,8 +334,8 @@ Report render_status(const boost::json::object& status, const Arguments&) {
 
 std::string rebalance_summary(const boost::json::object& status) {
   const auto growth = object_at(status, "growth");
-  const auto moving = number_at(growth, "moving"), waiting = number_at(growth, "waiting");
-  const auto bound = number_at(growth, "sets_on_a_node");
+  const auto moving = number_in(growth, "moving"), waiting = number_in(growth, "waiting");
+  const auto bound = number_in(growth, "sets_on_a_node");
   const std::string lost =
       bound == 0 ? "" : fmt::format("; AT RISK: {} would not survive a node failure", format_count(bound, "set"));
   if (moving + waiting == 0) {
@@ -344,21 +344,21 @@ std::string rebalance_summary(const boost::json::object& status) {
     return (bound == 0 ? "idle; drives are balanced" : "blocked: more nodes are needed") + lost;
   }
   std::string line = fmt::format("{} moving, {} queued", format_count(moving, "shard slot"), waiting);
-  if (const auto bytes = number_at(growth, "bytes_left"); bytes > 0) {
+  if (const auto bytes = number_in(growth, "bytes_left"); bytes > 0) {
     line += fmt::format("; about {} left", format_bytes(bytes));
   }
   if (growth.contains("seconds_left")) {
-    line += fmt::format(", {} at {}/s", format_duration(number_at(growth, "seconds_left")),
-                        format_bytes(number_at(growth, "bytes_per_second")));
+    line += fmt::format(", {} at {}/s", format_duration(number_in(growth, "seconds_left")),
+                        format_bytes(number_in(growth, "bytes_per_second")));
   }
   return line + absent_line(status) + lost;
 }
 
 std::string unreadable_summary(const boost::json::object& counts) {
-  const auto unreadable = number_at(counts, "objects_unreadable"), lost = number_at(counts, "objects_lost");
+  const auto unreadable = number_in(counts, "objects_unreadable"), lost = number_in(counts, "objects_lost");
   if (unreadable == 0) return {};
   std::string text =
-      fmt::format("{}{} UNREADABLE:", flag_at(counts, "more_are_unreadable") ? "more than " : "", unreadable);
+      fmt::format("{}{} UNREADABLE:", flag_in(counts, "more_are_unreadable") ? "more than " : "", unreadable);
   if (lost > 0) text += fmt::format(" {} with too few valid shards to rebuild;", lost);
   if (unreadable > lost) text += fmt::format(" {} waiting for drives that are out;", unreadable - lost);
   return text + " run 'firn verify' to list them";

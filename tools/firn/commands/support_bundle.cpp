@@ -126,7 +126,7 @@ class Collector {
 /// A standalone server has no number, and counts as node 1.
 std::string own_folder(const object& jobs) {
   const auto rows = array_at(jobs, "jobs");
-  const std::uint64_t node = rows.empty() ? 0 : number_at(rows.front().as_object(), "node");
+  const std::uint64_t node = rows.empty() ? 0 : number_in(rows.front().as_object(), "node");
   return jobs.empty() ? "endpoint/" : fmt::format("node-{}/", node == 0 ? 1 : node);
 }
 
@@ -145,7 +145,7 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
   nodes.emplace_back(own_folder(jobs.value_or({})), server);
   for (const auto& each : array_at(jobs.value_or({}), "peers")) {
     const object& peer = each.as_object();
-    nodes.emplace_back(fmt::format("node-{}/", number_at(peer, "node")), server.at(text_at(peer, "address")));
+    nodes.emplace_back(fmt::format("node-{}/", number_in(peer, "node")), server.at(text_at(peer, "address")));
   }
 
   // All at once, so that the timeouts of frozen nodes do not add up.
@@ -165,7 +165,7 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
 Report render_support_bundle(const object& result, const Arguments&) {
   std::string text =
       fmt::format("Wrote {} ({}, {}).\n", text_at(result, "file"),
-                  format_count(array_at(result, "files").size(), "file"), format_bytes(number_at(result, "bytes")));
+                  format_count(array_at(result, "files").size(), "file"), format_bytes(number_in(result, "bytes")));
   text += "It has no credentials. It names hosts, paths, buckets and tables, and its logs may name objects.\n";
   const auto missing = array_at(result, "missing");
   if (missing.empty()) return {text};

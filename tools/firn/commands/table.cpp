@@ -25,7 +25,7 @@ std::string format_members(const boost::json::object& members) {
   std::string text;
   for (const auto& member : members) {
     std::string name = printable(member.key());
-    const std::uint64_t number = number_at(members, member.key());
+    const std::uint64_t number = number_in(members, member.key());
     const bool is_size = name.ends_with("bytes") || name.starts_with("bytes");
     std::ranges::replace(name, '_', ' ');
     text += fmt::format("  {:<24}{}\n", name, is_size ? format_bytes(number) : std::to_string(number));
@@ -46,16 +46,16 @@ std::string format_policy(const boost::json::object& policy) {
 
 std::string format_trash(const boost::json::object& trash) {
   if (trash.contains("error")) return text_at(trash, "error");
-  if (number_at(trash, "files") == 0) return "empty";
-  return format_count(number_at(trash, "files"), "file") + ", " + format_bytes(number_at(trash, "bytes"));
+  if (number_in(trash, "files") == 0) return "empty";
+  return format_count(number_in(trash, "files"), "file") + ", " + format_bytes(number_in(trash, "bytes"));
 }
 
 std::string format_progress(const boost::json::object& running) {
   const auto progress = object_at(running, "progress");
   const std::string unit = text_at(progress, "unit");
   if (unit.empty()) return {};
-  const std::uint64_t total = number_at(progress, "total");
-  return fmt::format("{}{} {}", number_at(progress, "done"), total == 0 ? "" : fmt::format(" of {}", total), unit);
+  const std::uint64_t total = number_in(progress, "total");
+  return fmt::format("{}{} {}", number_in(progress, "done"), total == 0 ? "" : fmt::format(" of {}", total), unit);
 }
 
 }  // namespace firn::cli

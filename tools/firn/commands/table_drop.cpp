@@ -44,7 +44,7 @@ Result<Json> request_drop(const Arguments& arguments, const Environment& environ
 }
 
 Report render_drop(const Json& result, const Arguments&) {
-  const bool dropped = flag_at(result, "dropped"), purge = flag_at(result, "purge");
+  const bool dropped = flag_in(result, "dropped"), purge = flag_in(result, "purge");
   const std::string location = text_at(result, "location"), metadata = text_at(result, "metadata_location");
   const std::string table = text_at(result, "table"), files = location.empty() ? "files" : "files in " + location;
   if (!dropped) {

@@ -26,13 +26,13 @@ constexpr auto kLogInterval = 5s;
 std::string describe_state(const Json& state) {
   if (text_at(state, "state") != "running") return "Waiting for another job to finish";
   const std::string progress = format_progress(state);
-  const std::uint64_t node = number_at(state, "node");
+  const std::uint64_t node = number_in(state, "node");
   return "Running" + (node == 0 ? "" : fmt::format(" on node {}", node)) + (progress.empty() ? "" : ": " + progress);
 }
 
 Activity table_activity(const std::string& job, const Json& state) {
   if (text_at(state, "state") != "running") return {describe_state(state)};
-  const std::uint64_t node = number_at(state, "node");
+  const std::uint64_t node = number_in(state, "node");
   return activity_of("Running " + job + (node == 0 ? "" : fmt::format(" on node {}", node)),
                      object_at(state, "progress"));
 }
@@ -48,12 +48,12 @@ Result<Json> run_table_job(const Arguments& arguments, const Environment& enviro
 Report render_job(const Json& result, const Arguments&) {
   const bool failed = text_at(result, "outcome") == "failed";
   std::string out = text_at(result, "table") + ": ";
-  if (flag_at(result, "dry_run")) out += "dry run: ";
+  if (flag_in(result, "dry_run")) out += "dry run: ";
   if (failed) out += text_at(result, "job") + " failed: ";
   out += text_at(result, "reason") + "\n" + format_members(object_at(result, "counts"));
   const Json skipped = object_at(result, "skipped");
   for (const auto& member : skipped) {
-    out += fmt::format("  skipped {}: {}\n", format_count(number_at(skipped, member.key()), "file"),
+    out += fmt::format("  skipped {}: {}\n", format_count(number_in(skipped, member.key()), "file"),
                        printable(member.key()));
   }
   return {out, failed ? ExitCode::failure : ExitCode::success};

@@ -59,13 +59,13 @@ boost::json::array take_lineage(SnapshotsById& unvisited, std::optional<std::int
 }
 
 std::string id_of_row(const Json& row) { return std::to_string(snapshot_id_at(row, "snapshot_id").value_or(0)); }
-std::string time_of_row(const Json& row) { return rfc3339(static_cast<UnixMs>(number_at(row, "committed_unix_ms"))); }
+std::string time_of_row(const Json& row) { return rfc3339(static_cast<UnixMs>(number_in(row, "committed_unix_ms"))); }
 
 std::string format_snapshots(const boost::json::array& rows, std::size_t rows_max) {
   Table table({"SNAPSHOT", "COMMITTED", "OPERATION", "RECORDS"}, {3});
   for (std::size_t i = 0; i < std::min(rows.size(), rows_max); ++i) {
     const Json& row = rows[i].as_object();
-    const std::string records = row.at("records").is_null() ? "-" : std::to_string(number_at(row, "records"));
+    const std::string records = row.at("records").is_null() ? "-" : std::to_string(number_in(row, "records"));
     table.add({id_of_row(row), time_of_row(row), text_at(row, "operation"), records});
   }
   return table.text() + (rows.size() > rows_max ? fmt::format("{} more: see --json\n", rows.size() - rows_max) : "");
@@ -211,7 +211,7 @@ Result<Json> request_rollback(const Arguments& arguments, const Environment& env
 Report render_rollback(const Json& result, const Arguments&) {
   const Json snapshot = object_at(result, "snapshot");
   const auto undone = array_at(result, "undone"), restored = array_at(result, "restored");
-  const bool done = flag_at(result, "rolled_back");
+  const bool done = flag_in(result, "rolled_back");
   const std::string table = text_at(result, "table");
   const std::string target = fmt::format("snapshot {} of {}", id_of_row(snapshot), time_of_row(snapshot));
   if (undone.empty() && restored.empty())

@@ -77,11 +77,11 @@ Result<boost::json::object> request_hold(const Arguments& arguments, const Envir
 
 Report render_hold(const boost::json::object& result, const Arguments&) {
   const std::string table = text_at(result, "table");
-  if (flag_at(result, "held")) {
-    const auto until = static_cast<UnixMs>(number_at(result, "until_unix_ms"));
+  if (flag_in(result, "held")) {
+    const auto until = static_cast<UnixMs>(number_in(result, "until_unix_ms"));
     return {"No compaction of " + table + " commits until " + readable_utc(until) + ".\n"};
   }
-  return {flag_at(result, "existed") ? "Released the hold on " + table + ".\n"
+  return {flag_in(result, "existed") ? "Released the hold on " + table + ".\n"
                                      : table + " has no hold of that name.\n"};
 }
 

@@ -31,7 +31,7 @@ Result<Json> list(const Arguments& arguments, const Environment& environment) {
     for (const auto& row : page->at("tables").as_array()) tables.push_back(row);
     if (page->contains("error")) errors.push_back(page->at("error"));
     for (const auto& each : array_at(*page, "skipped")) errors.push_back(each);
-    now_ms = std::max(now_ms, number_at(*page, "now_unix_ms"));
+    now_ms = std::max(now_ms, number_in(*page, "now_unix_ms"));
     after = text_at(*page, "next");
     if (after.empty()) break;
   }
@@ -42,18 +42,18 @@ Result<Json> list(const Arguments& arguments, const Environment& environment) {
 }
 
 std::string format_due(const Json& row, std::uint64_t now_ms) {
-  const std::uint64_t due_ms = number_at(row, "due_unix_ms");
+  const std::uint64_t due_ms = number_in(row, "due_unix_ms");
   if (due_ms == 0) return "-";
   return due_ms <= now_ms ? "now" : format_relative(due_ms, now_ms);
 }
 
 Report render_table_list(const Json& result, const Arguments&) {
-  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  const std::uint64_t now_ms = number_in(result, "now_unix_ms");
   Table table({"TABLE", "NEXT JOB", "LAST JOB", "RESULT"});
   for (const auto& value : array_at(result, "tables")) {
     const Json& row = value.as_object();
     const Json last = object_at(row, "last");
-    const std::string when = format_relative(number_at(last, "finished_unix_ms"), now_ms);
+    const std::string when = format_relative(number_in(last, "finished_unix_ms"), now_ms);
     const std::string obstacle = text_at(row, "obstacle");
     table.add({text_at(row, "table"), format_due(row, now_ms), last.empty() ? "-" : text_at(last, "job") + ", " + when,
                obstacle.empty() ? text_at(last, "outcome") : obstacle});
@@ -79,14 +79,14 @@ std::string format_layout(const Json& files) {
     out += line("Overlap", fmt::format("{:.1f} files of a partition for a value of {}",
                                        column.value().to_number<double>(), printable(column.key())));
   }
-  if (const std::uint64_t appended = number_at(files, "appended_bytes"); appended != 0) {
-    const double ratio = static_cast<double>(number_at(files, "rewritten_bytes")) / static_cast<double>(appended);
+  if (const std::uint64_t appended = number_in(files, "appended_bytes"); appended != 0) {
+    const double ratio = static_cast<double>(number_in(files, "rewritten_bytes")) / static_cast<double>(appended);
     out += line("Rewritten", fmt::format("{:.1f} bytes for each byte appended", ratio));
   }
-  if (const std::uint64_t bytes = number_at(files, "history_bytes"); bytes != 0) {
+  if (const std::uint64_t bytes = number_in(files, "history_bytes"); bytes != 0) {
     out += line("History", format_bytes(bytes) + " that only older snapshots need");
   }
-  if (const std::uint64_t bytes = number_at(files, "outside_bytes"); bytes != 0) {
+  if (const std::uint64_t bytes = number_in(files, "outside_bytes"); bytes != 0) {
     out += line("Outside", format_bytes(bytes) + " outside the location. Cleanup frees them only in --extra-location.");
   }
   return out;
@@ -110,23 +110,23 @@ std::string format_holds(const Json& files, std::uint64_t now_ms) {
     const Json& hold = value.as_object();
     out += line("Hold",
                 fmt::format("{}, on {}, ends {}: waits for {}", text_at(hold, "cause"), text_at(hold, "covers"),
-                            format_relative(number_at(hold, "until_unix_ms"), now_ms), text_at(hold, "waits_for")));
+                            format_relative(number_in(hold, "until_unix_ms"), now_ms), text_at(hold, "waits_for")));
   }
   return out;
 }
 
 std::string format_backlog(const Json& files) {
   if (!files.contains("backlog_files")) return "";
-  const std::uint64_t count = number_at(files, "backlog_files"), seconds = number_at(files, "backlog_seconds");
+  const std::uint64_t count = number_in(files, "backlog_files"), seconds = number_in(files, "backlog_seconds");
   if (count == 0) return line("Backlog", "none");
   const std::string time = seconds == 0 ? "speed not measured yet" : "about " + format_duration(seconds) + " to clear";
   return line("Backlog", fmt::format("{}, {}, {}", format_count(count, "file"),
-                                     format_bytes(number_at(files, "backlog_bytes")), time));
+                                     format_bytes(number_in(files, "backlog_bytes")), time));
 }
 
 std::string format_files(const Json& files) {
   if (!files.contains("data_files")) return line("Files", text_at(files, "reason") + text_at(files, "error"));
-  const auto count = [&](std::string_view name) { return number_at(files, name); };
+  const auto count = [&](std::string_view name) { return number_in(files, name); };
   std::string out =
       line("Data files", fmt::format("{} ({} small), {}, {}", count("data_files"), count("small_files"),
                                      format_bytes(count("data_bytes")), format_count(count("records"), "record")));
@@ -139,17 +139,17 @@ std::string format_files(const Json& files) {
   out += format_layout(files) + line("Compaction", text_at(files, "reason")) + format_backlog(files);
   const Json skipped = object_at(files, "skipped");
   for (const auto& member : skipped) {
-    out += line("Skipped", format_count(number_at(skipped, member.key()), "file") + ": " + printable(member.key()));
+    out += line("Skipped", format_count(number_in(skipped, member.key()), "file") + ": " + printable(member.key()));
   }
   return out;
 }
 
 std::string format_snapshot_count(const Json& table) {
-  std::string out = std::to_string(number_at(table, "snapshots"));
-  if (const std::uint64_t points = number_at(table, "restore_points"); points != 0) {
+  std::string out = std::to_string(number_in(table, "snapshots"));
+  if (const std::uint64_t points = number_in(table, "restore_points"); points != 0) {
     out += ", with " + format_count(points, "restore point");
   }
-  const std::uint64_t bytes = number_at(table, "metadata_file_bytes");
+  const std::uint64_t bytes = number_in(table, "metadata_file_bytes");
   return bytes == 0 ? out : fmt::format("{}, in a metadata file of {}", out, format_bytes(bytes));
 }
 
@@ -159,33 +159,33 @@ std::string format_space(const Json& space) {
   std::uint64_t total = 0;
   for (const auto& [field, label] : kSpaceLabels) {
     if (!space.contains(field)) continue;
-    total += number_at(space, field);
-    parts += line("", fmt::format("{:<16}{}", label, format_bytes(number_at(space, field))));
+    total += number_in(space, field);
+    parts += line("", fmt::format("{:<16}{}", label, format_bytes(number_in(space, field))));
   }
   return line("Space", format_bytes(total)) + parts;
 }
 
 std::string format_running(const Json& running) {
-  std::string out = flag_at(running, "manual") ? "requested " : "automatic ";
+  std::string out = flag_in(running, "manual") ? "requested " : "automatic ";
   out += running.contains("job") ? text_at(running, "job") : "job";
-  if (const std::uint64_t node = number_at(running, "node"); node != 0) out += fmt::format(" on node {}", node);
+  if (const std::uint64_t node = number_in(running, "node"); node != 0) out += fmt::format(" on node {}", node);
   const std::string progress = format_progress(running);
   return progress.empty() ? out : out + ": " + progress;
 }
 
 std::string format_tiering(const Json& tiering, std::uint64_t now_ms) {
-  const auto count = [&](std::string_view name) { return number_at(tiering, name); };
+  const auto count = [&](std::string_view name) { return number_in(tiering, name); };
   return fmt::format("{} of {} in all snapshots, {} of {}, counted {}", count("tiered_files"),
                      format_count(count("data_files"), "data file"), format_bytes(count("tiered_bytes")),
                      format_bytes(count("data_bytes")), format_relative(count("scanned_unix_ms"), now_ms));
 }
 
 Report render_table_show(const Json& result, const Arguments&) {
-  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  const std::uint64_t now_ms = number_in(result, "now_unix_ms");
   std::string out = line("Table", text_at(result, "table"));
   if (result.contains("location")) {
     out += line("Location", text_at(result, "location"));
-    out += line("Format", std::to_string(number_at(result, "format_version")));
+    out += line("Format", std::to_string(number_in(result, "format_version")));
     out += line("Snapshots", format_snapshot_count(result)) + format_space(object_at(result, "space"));
     out += format_files(object_at(result, "files")) + format_holds(object_at(result, "files"), now_ms);
     out += line("Trash", format_trash(object_at(result, "trash")));
@@ -194,16 +194,16 @@ Report render_table_show(const Json& result, const Arguments&) {
   if (const Json tiering = object_at(result, "tiering"); !tiering.empty()) {
     out += line("In tiers", format_tiering(tiering, now_ms));
   }
-  out += line("Guard", flag_at(result, "guard") ? "on" : "off");
+  out += line("Guard", flag_in(result, "guard") ? "on" : "off");
   if (const Json running = object_at(result, "running"); !running.empty())
     out += line("Running", format_running(running));
-  if (const std::uint64_t check_ms = number_at(result, "check_unix_ms"); check_ms > now_ms) {
+  if (const std::uint64_t check_ms = number_in(result, "check_unix_ms"); check_ms > now_ms) {
     out += line("Next check", format_relative(check_ms, now_ms));
   }
   Table jobs({"JOB", "DUE", "LAST RUN", "STATUS"});
   for (const auto& member : object_at(result, "jobs")) {
     const Json& job = member.value().as_object();
-    const std::uint64_t last_ms = number_at(object_at(job, "last"), "finished_unix_ms");
+    const std::uint64_t last_ms = number_in(object_at(job, "last"), "finished_unix_ms");
     jobs.add({printable(member.key()), format_due(job, now_ms), last_ms == 0 ? "-" : format_relative(last_ms, now_ms),
               text_at(job, "status")});
   }
@@ -218,10 +218,10 @@ Report render_history(const Json& result, const Arguments&) {
   Table table({"FINISHED (UTC)", "JOB", "STARTED BY", "DURATION", "OUTCOME", "REASON"}, {3});
   for (const auto& value : array_at(result, "history")) {
     const Json& run = value.as_object();
-    const std::uint64_t finished_ms = number_at(run, "finished_unix_ms");
-    const std::uint64_t duration_ms = finished_ms - std::min(finished_ms, number_at(run, "started_unix_ms"));
+    const std::uint64_t finished_ms = number_in(run, "finished_unix_ms");
+    const std::uint64_t duration_ms = finished_ms - std::min(finished_ms, number_in(run, "started_unix_ms"));
     table.add({fmt::format("{:%F %T}", fmt::gmtime(static_cast<std::time_t>(finished_ms / 1000))), text_at(run, "job"),
-               flag_at(run, "manual") ? "request" : "policy",
+               flag_in(run, "manual") ? "request" : "policy",
                fmt::format("{:.1f} s", static_cast<double>(duration_ms) / 1000), text_at(run, "outcome"),
                text_at(run, "reason")});
   }

@@ -20,7 +20,7 @@ Result<boost::json::object> request_repair_times(const Arguments& arguments, con
 Report render_repair_times(const boost::json::object& result, const Arguments&) {
   Report report;
   for (const auto& table : array_at(result, "tables")) {
-    report.text += (flag_at(result, "dry_run") ? "Would repair " : "Repaired ") + printable(table.as_string()) + ".\n";
+    report.text += (flag_in(result, "dry_run") ? "Would repair " : "Repaired ") + printable(table.as_string()) + ".\n";
   }
   for (const auto& problem : array_at(result, "errors")) {
     report.text += printable(problem.as_string()) + "\n";

@@ -27,13 +27,13 @@ Result<Json> request_dropped(const Arguments& arguments, const Environment& envi
 }
 
 Report render_dropped(const Json& result, const Arguments&) {
-  const std::uint64_t now_ms = number_at(result, "now_unix_ms");
+  const std::uint64_t now_ms = number_in(result, "now_unix_ms");
   Table table({"TABLE", "DROPPED", "FILES", "RETENTION ENDS", "ID"});
   for (const auto& value : array_at(result, "tables")) {
     const Json& row = value.as_object();
-    table.add({text_at(row, "table"), format_relative(number_at(row, "dropped_unix_ms"), now_ms),
-               flag_at(row, "purged") ? "in the trash" : "not purged by Firn",
-               format_relative(number_at(row, "until_unix_ms"), now_ms), text_at(row, "id")});
+    table.add({text_at(row, "table"), format_relative(number_in(row, "dropped_unix_ms"), now_ms),
+               flag_in(row, "purged") ? "in the trash" : "not purged by Firn",
+               format_relative(number_in(row, "until_unix_ms"), now_ms), text_at(row, "id")});
   }
   return {table.text()};
 }
@@ -54,8 +54,8 @@ Result<Json> request_forget(const Arguments& arguments, const Environment& envir
 
 Report render_forget(const Json& result, const Arguments&) {
   return {fmt::format("Forgot the dropped table {}, and deleted {} ({}) from the trash.\n", text_at(result, "table"),
-                      format_count(number_at(result, "files_deleted"), "file"),
-                      format_bytes(number_at(result, "bytes_deleted")))};
+                      format_count(number_in(result, "files_deleted"), "file"),
+                      format_bytes(number_in(result, "bytes_deleted")))};
 }
 
 }  // namespace

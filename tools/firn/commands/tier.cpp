@@ -78,9 +78,9 @@ Report render_tier_list(const object& result, const Arguments&) {
   for (const auto& each : tiers) {
     const auto& tier = each.as_object();
     const std::string name = text_at(tier, "name");
-    table.add({name, location_of(tier), std::to_string(number_at(tier, "objects")),
-               format_bytes(number_at(tier, "stored_bytes")), format_bytes(number_at(tier, "referenced_bytes")),
-               std::to_string(number_at(tier, "pending_deletions"))});
+    table.add({name, location_of(tier), std::to_string(number_in(tier, "objects")),
+               format_bytes(number_in(tier, "stored_bytes")), format_bytes(number_in(tier, "referenced_bytes")),
+               std::to_string(number_in(tier, "pending_deletions"))});
     if (text_at(tier, "url").empty()) {
       warnings += fmt::format(
           "\nThe settings of tier {0} are sealed under a missing master key. Restore that key, or run: firn tier add "
@@ -89,7 +89,7 @@ Report render_tier_list(const object& result, const Arguments&) {
     } else if (const std::string problem = text_at(tier, "problem"); !problem.empty()) {
       warnings += "Warning: " + problem + "\n";
     }
-    if (!flag_at(tier, "needs_recovery")) continue;
+    if (!flag_in(tier, "needs_recovery")) continue;
     warnings += fmt::format(
         "Warning: the metadata was restored, or another store has used the tier. Nothing is deleted in {0} until you "
         "run: firn tier recover {0}\n",
@@ -108,8 +108,8 @@ Report render_tier_remove(const object& result, const Arguments&) {
 }
 
 std::string recovery_progress(const object& status) {
-  return fmt::format("{} read, {} repointed", format_count(number_at(status, "objects_read"), "tier object"),
-                     format_count(number_at(status, "versions_repointed"), "version"));
+  return fmt::format("{} read, {} repointed", format_count(number_in(status, "objects_read"), "tier object"),
+                     format_count(number_in(status, "versions_repointed"), "version"));
 }
 
 Result<object> request_recover(const Arguments& arguments, const Environment& environment) {
@@ -124,7 +124,7 @@ Report render_recover(const object& result, const Arguments&) {
   const std::string failure = text_at(result, "failure");
   if (failure.empty()) return {text};
   return {text + "It did not finish, and must be run again: " + failure + "\n",
-          number_at(result, "objects_unreadable") > 0 ? ExitCode::damage_found : ExitCode::failure};
+          number_in(result, "objects_unreadable") > 0 ? ExitCode::damage_found : ExitCode::failure};
 }
 
 }  // namespace
@@ -134,15 +134,15 @@ Result<object> recover_tier(const AdminClient& server, const std::string& tier) 
   TRY_LET(object status, server.call("POST", path, {}));
   Progress progress(server.terminal(), "Recovering", "The recovery continues on the server.");
   Outage outage(server);
-  for (auto pause = kRecoveryPollMin; flag_at(status, "running"); pause = std::min(2 * pause, kRecoveryPollMax)) {
+  for (auto pause = kRecoveryPollMin; flag_in(status, "running"); pause = std::min(2 * pause, kRecoveryPollMax)) {
     if (pause == kRecoveryPollMax) progress.log(recovery_progress(status));
     std::this_thread::sleep_for(pause);
     auto next = server.call("GET", path, {});
     if (outage.gives_up(next)) return followed_by(next.error(), "The recovery may continue on the server.");
     if (!next) continue;
     status = *std::move(next);
-    progress.update({"Recovering", number_at(status, "objects_read"), 0, "tier objects",
-                     format_count(number_at(status, "versions_repointed"), "version") + " repointed"});
+    progress.update({"Recovering", number_in(status, "objects_read"), 0, "tier objects",
+                     format_count(number_in(status, "versions_repointed"), "version") + " repointed"});
   }
   return status;
 }

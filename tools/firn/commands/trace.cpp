@@ -35,13 +35,13 @@ constexpr Option kTraceOptions[]{
 constexpr std::chrono::milliseconds kTracePause{200};
 
 std::string trace_line(const boost::json::object& row) {
-  const std::string node = row.contains("node") ? fmt::format(" node {}", number_at(row, "node")) : "";
+  const std::string node = row.contains("node") ? fmt::format(" node {}", number_in(row, "node")) : "";
   const std::string key = text_at(row, "access_key"), code = text_at(row, "error_code");
   return fmt::format("{}{} {} {:>9.1f} ms  {} {}  {} from {}  in {}, out {}{}", text_at(row, "time"), node,
-                     number_at(row, "status"), static_cast<double>(number_at(row, "duration_us")) / 1000,
+                     number_in(row, "status"), static_cast<double>(number_in(row, "duration_us")) / 1000,
                      text_at(row, "operation"), text_at(row, "path"), key.empty() ? "anonymous" : key,
-                     text_at(row, "source_address"), format_bytes(number_at(row, "received_bytes")),
-                     format_bytes(number_at(row, "sent_bytes")), code.empty() ? "" : "  " + code);
+                     text_at(row, "source_address"), format_bytes(number_in(row, "received_bytes")),
+                     format_bytes(number_in(row, "sent_bytes")), code.empty() ? "" : "  " + code);
 }
 
 /// Polls all nodes side by side, so that one that hangs delays no other.
@@ -62,7 +62,7 @@ class Tracer {
 
   Result<boost::json::object> run() {
     TRY_LET(const boost::json::object first, server_.call("GET", "trace", parameters_));
-    nodes_.emplace(number_at(first, "node"), TracedNode{.client = server_, .has_begun = true});
+    nodes_.emplace(number_in(first, "node"), TracedNode{.client = server_, .has_begun = true});
     add_peers(first);
     for (; shown_ < count_max_; std::this_thread::sleep_for(kTracePause)) {
       std::vector<boost::json::object> rows;
@@ -83,7 +83,7 @@ class Tracer {
     if (is_local_) return;
     for (const auto& each : array_at(page, "peers")) {
       const boost::json::object& peer = each.as_object();
-      nodes_.emplace(number_at(peer, "node"), TracedNode{.client = server_.at(text_at(peer, "address"))});
+      nodes_.emplace(number_in(peer, "node"), TracedNode{.client = server_.at(text_at(peer, "address"))});
     }
   }
 
@@ -105,8 +105,8 @@ class Tracer {
 
   void take_page(std::uint64_t number, TracedNode& node, const boost::json::object& page,
                  std::vector<boost::json::object>& rows) {
-    if (std::exchange(node.has_begun, true) && flag_at(page, "started")) warn(node, "is traced again after a gap");
-    if (const std::uint64_t missed = number_at(page, "missed"); missed > 0) {
+    if (std::exchange(node.has_begun, true) && flag_in(page, "started")) warn(node, "is traced again after a gap");
+    if (const std::uint64_t missed = number_in(page, "missed"); missed > 0) {
       missed_ += missed;
       warn(node, fmt::format("had {} too many to show", format_count(missed, "request")));
     }

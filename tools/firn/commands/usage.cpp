@@ -51,12 +51,12 @@ std::string versions_table(const boost::json::array& buckets) {
   bool any = false;
   for (const auto& bucket : buckets) {
     const auto& row = bucket.as_object();
-    const auto noncurrent = number_at(row, "noncurrent_versions"), markers = number_at(row, "delete_markers"),
-               tiered = number_at(row, "tiered_versions");
+    const auto noncurrent = number_in(row, "noncurrent_versions"), markers = number_in(row, "delete_markers"),
+               tiered = number_in(row, "tiered_versions");
     if (noncurrent == 0 && markers == 0 && tiered == 0) continue;
     any = true;
-    table.add({text_at(row, "bucket"), std::to_string(noncurrent), format_bytes(number_at(row, "noncurrent_bytes")),
-               std::to_string(markers), std::to_string(tiered), format_bytes(number_at(row, "tiered_bytes"))});
+    table.add({text_at(row, "bucket"), std::to_string(noncurrent), format_bytes(number_in(row, "noncurrent_bytes")),
+               std::to_string(markers), std::to_string(tiered), format_bytes(number_in(row, "tiered_bytes"))});
   }
   return any ? "\n" + table.text() : std::string();
 }
@@ -69,10 +69,10 @@ std::string space_table(const boost::json::array& buckets) {
   bool any = false;
   for (const auto& bucket : buckets) {
     const auto space = object_at(bucket.as_object(), "space");
-    if (number_at(space, "metadata_bytes") == 0 && number_at(space, "upload_bytes") == 0) continue;
+    if (number_in(space, "metadata_bytes") == 0 && number_in(space, "upload_bytes") == 0) continue;
     any = true;
     std::vector<std::string> cells{text_at(bucket.as_object(), "bucket")};
-    for (const auto& [field, label] : kSpaceLabels) cells.push_back(format_bytes(number_at(space, field)));
+    for (const auto& [field, label] : kSpaceLabels) cells.push_back(format_bytes(number_in(space, field)));
     table.add(std::move(cells));
   }
   return any ? "\n" + table.text() : std::string();
@@ -85,8 +85,8 @@ std::string namespace_table(const boost::json::array& tables) {
     const auto space = object_at(row.as_object(), "space");
     std::vector<std::string> cells{text_at(row.as_object(), "table")};
     for (std::size_t i = 0; i < sums.size(); ++i) {
-      sums[i] += number_at(space, kSpaceLabels[i].first);
-      cells.push_back(space.empty() ? "?" : format_bytes(number_at(space, kSpaceLabels[i].first)));
+      sums[i] += number_in(space, kSpaceLabels[i].first);
+      cells.push_back(space.empty() ? "?" : format_bytes(number_in(space, kSpaceLabels[i].first)));
     }
     table.add(std::move(cells));
   }
@@ -100,9 +100,9 @@ std::string groups_table(const boost::json::array& groups) {
   for (const auto& group : groups) {
     const auto& row = group.as_object();
     const std::string name = text_at(row, "name");
-    table.add({name.empty() ? "(no tag)" : name, std::to_string(number_at(row, "buckets")),
-               std::to_string(number_at(row, "objects")), format_bytes(number_at(row, "bytes")),
-               format_bytes(number_at(row, "noncurrent_bytes")), format_bytes(number_at(row, "tiered_bytes"))});
+    table.add({name.empty() ? "(no tag)" : name, std::to_string(number_in(row, "buckets")),
+               std::to_string(number_in(row, "objects")), format_bytes(number_in(row, "bytes")),
+               format_bytes(number_in(row, "noncurrent_bytes")), format_bytes(number_in(row, "tiered_bytes"))});
   }
   return table.text();
 }
@@ -113,12 +113,12 @@ Report render_usage(const boost::json::object& usage, const Arguments&) {
   Table table({"BUCKET", "OBJECTS", "SIZE", "BYTES", "UPLOADS"}, {1, 2, 3, 4});
   const auto buckets = array_at(usage, "buckets");
   const auto add = [&table](const std::string& name, const boost::json::object& row, const std::string& uploads) {
-    const auto bytes = number_at(row, "bytes");
-    table.add({name, std::to_string(number_at(row, "objects")), format_bytes(bytes), std::to_string(bytes), uploads});
+    const auto bytes = number_in(row, "bytes");
+    table.add({name, std::to_string(number_in(row, "objects")), format_bytes(bytes), std::to_string(bytes), uploads});
   };
   for (const auto& bucket : buckets) {
     const auto& row = bucket.as_object();
-    add(text_at(row, "bucket"), row, std::to_string(number_at(row, "uploads")));
+    add(text_at(row, "bucket"), row, std::to_string(number_in(row, "uploads")));
   }
   if (buckets.size() != 1) add("total", usage, "");
   return {table.text() + versions_table(buckets) + space_table(buckets)};

@@ -40,16 +40,16 @@ std::string unreadable_lines(const boost::json::object& result) {
   if (const auto why = text_at(objects, "why_unknown"); !why.empty()) {
     return "Could not list the unreadable objects: " + why + "\n";
   }
-  const auto count = number_at(objects, "count");
+  const auto count = number_in(objects, "count");
   const std::string uploads = upload_lines(array_at(objects, "uploads"));
   if (count == 0) return uploads;
-  return fmt::format("{}{} partly or fully unreadable:\n", flag_at(objects, "more") ? "More than " : "",
+  return fmt::format("{}{} partly or fully unreadable:\n", flag_in(objects, "more") ? "More than " : "",
                      format_count(count, "object")) +
          indented_lines(array_at(objects, "names")) + uploads;
 }
 
 Report with_verdict(const std::string& text, const boost::json::object& result) {
-  const auto problems = number_at(result, "problems");
+  const auto problems = number_in(result, "problems");
   if (problems == 0) return {text + "No problems found.\n"};
   return {text + format_count(problems, "problem") + " found.\n", ExitCode::damage_found};
 }
@@ -73,17 +73,17 @@ Report render_verify(const boost::json::object& verify, const Arguments&) {
   const auto metadata = object_at(verify, "metadata");
   const auto extents = object_at(verify, "extents");
   std::string text =
-      fmt::format("metadata  {}, {}, {} inconsistent\n", format_count(number_at(metadata, "rows"), "row"),
-                  format_count(number_at(metadata, "objects"), "object"), number_at(metadata, "problems"));
+      fmt::format("metadata  {}, {}, {} inconsistent\n", format_count(number_in(metadata, "rows"), "row"),
+                  format_count(number_in(metadata, "objects"), "object"), number_in(metadata, "problems"));
   text += indented_lines(array_at(metadata, "details"));
-  if (const auto repaired = number_at(metadata, "copies_repaired"); repaired > 0) {
+  if (const auto repaired = number_in(metadata, "copies_repaired"); repaired > 0) {
     text += fmt::format("  {} repaired from another drive\n", format_count(repaired, "damaged file"));
   }
   text += fmt::format("extents   {}, {}; {} damaged, {} unreadable\n",
-                      format_count(number_at(extents, "checked"), "extent"), format_bytes(number_at(extents, "bytes")),
-                      number_at(extents, "damaged"), number_at(extents, "unreadable"));
+                      format_count(number_in(extents, "checked"), "extent"), format_bytes(number_in(extents, "bytes")),
+                      number_in(extents, "damaged"), number_in(extents, "unreadable"));
   text += indented_lines(array_at(extents, "details")) + unreadable_lines(verify);
-  if (const auto count = number_at(extents, "short_of_a_drive"); count > 0) {
+  if (const auto count = number_in(extents, "short_of_a_drive"); count > 0) {
     text += fmt::format("  {} with a shard on a drive that is out\n", format_count(count, "extent"));
   }
   return with_verdict(text, verify);
@@ -97,16 +97,16 @@ Report render_fsck(const boost::json::object& fsck, const Arguments&) {
   const auto missing = object_at(fsck, "missing");
   const auto orphaned = object_at(fsck, "orphaned");
   std::string text =
-      fmt::format("compared    {} in metadata with {} on drives\n", format_count(number_at(fsck, "extents"), "extent"),
-                  format_count(number_at(fsck, "records"), "record"));
-  const auto unreadable = number_at(object_at(fsck, "unreadable"), "extents");
+      fmt::format("compared    {} in metadata with {} on drives\n", format_count(number_in(fsck, "extents"), "extent"),
+                  format_count(number_in(fsck, "records"), "record"));
+  const auto unreadable = number_in(object_at(fsck, "unreadable"), "extents");
   text += fmt::format(
-      "missing     {} of {}; repair rebuilds them{}\n", format_count(number_at(missing, "records"), "record"),
-      format_count(number_at(missing, "extents"), "extent"), unreadable == 0 ? "" : ", except in unreadable extents");
+      "missing     {} of {}; repair rebuilds them{}\n", format_count(number_in(missing, "records"), "record"),
+      format_count(number_in(missing, "extents"), "extent"), unreadable == 0 ? "" : ", except in unreadable extents");
   text += fmt::format("unreadable  {}\n", format_count(unreadable, "extent"));
   text +=
       fmt::format("orphaned    {}, {}; garbage collection removes them\n",
-                  format_count(number_at(orphaned, "records"), "record"), format_bytes(number_at(orphaned, "bytes")));
+                  format_count(number_in(orphaned, "records"), "record"), format_bytes(number_in(orphaned, "bytes")));
   text += indented_lines(array_at(fsck, "details")) + unreadable_lines(fsck);
   for (const auto& drive : array_at(fsck, "unchecked_drives")) {
     text += fmt::format("  drive {} was skipped: it is out or unreachable\n", drive.to_number<unsigned>());

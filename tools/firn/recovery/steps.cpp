@@ -104,7 +104,7 @@ Result<> check_recovered(const AdminClient& server, const Survey& survey) {
                           node.name() + " does not serve. Start it, on empty drives if its own are lost, or retire it");
     }
   }
-  if (flag_at(object_at(status, "reconciliation"), "packs_kept")) {
+  if (flag_in(object_at(status, "reconciliation"), "packs_kept")) {
     return client_error(Errc::invalid_request,
                         "some packed objects are not recovered yet. `firn jobs` on the leader shows the reason under "
                         "pack-recovery");

@@ -13,22 +13,22 @@ namespace {
 
 SurveyedNode read_surveyed_node(const boost::json::object& response) {
   const boost::json::object mark = object_at(response, "mark");
-  SurveyedNode node{.number = number_at(response, "node"),
+  SurveyedNode node{.number = number_in(response, "node"),
                     .cluster = text_at(response, "cluster"),
-                    .is_ready = flag_at(response, "ready"),
-                    .has_leader = flag_at(response, "has_leader"),
-                    .is_opening = flag_at(response, "has_metadata") && !response.contains("groups"),
-                    .history = number_at(response, "history"),
+                    .is_ready = flag_in(response, "ready"),
+                    .has_leader = flag_in(response, "has_leader"),
+                    .is_opening = flag_in(response, "has_metadata") && !response.contains("groups"),
+                    .history = number_in(response, "history"),
                     .plan = text_at(mark, "plan"),
                     .state = text_at(mark, "state"),
                     .failure = text_at(mark, "failure")};
   for (const auto& each : array_at(response, "groups")) {
     SurveyedNode::Group& group = node.groups.emplace_back();
-    group.last_entry = number_at(each.as_object(), "last_entry");
+    group.last_entry = number_in(each.as_object(), "last_entry");
     for (const auto& voter : array_at(each.as_object(), "voters")) {
       group.voters.push_back(voter.to_number<std::uint64_t>());
     }
-    node.has_failed |= flag_at(each.as_object(), "failed");
+    node.has_failed |= flag_in(each.as_object(), "failed");
   }
   return node;
 }
@@ -65,7 +65,7 @@ Result<Survey> survey_nodes(const AdminClient& server) {
   Survey survey{read_surveyed_node(first)};
   std::vector<std::future<Result<boost::json::object>>> responses;
   for (const auto& each : array_at(first, "members")) {
-    const SurveyedNode peer{.number = number_at(each.as_object(), "node"),
+    const SurveyedNode peer{.number = number_in(each.as_object(), "node"),
                             .address = text_at(each.as_object(), "address")};
     if (peer.number == survey.front().number) continue;
     survey.push_back(peer);
