@@ -26,7 +26,7 @@ constexpr std::uint32_t kTakeoversMax = 5;
 /// With these, a table's history fits into one entry.
 constexpr std::size_t kReasonBytesMax = 1000, kCountsMax = 20;
 constexpr int kReleaseAttemptsMax = 5;
-constexpr Backoff kReleaseBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(750)};
+constexpr Backoff kReleaseBackoff{std::chrono::milliseconds(1'000), std::chrono::milliseconds(1'000)};
 /// A proxy can return 404 for a while, and a forgotten policy may have protected history. With the default back-off
 /// these checks take about a day.
 constexpr std::uint32_t kMissingChecksMax = 13;

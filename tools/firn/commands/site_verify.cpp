@@ -26,7 +26,7 @@ constexpr std::size_t kDifferenceLinesMax = 100;
 constexpr std::chrono::seconds kProgressInterval{2};
 /// A long verification outlasts a short outage.
 constexpr int kAttemptsMax = 3;
-constexpr std::chrono::milliseconds kRetryPause{300};
+constexpr std::chrono::milliseconds kRetryPause{600};
 
 constexpr Option kSiteVerifyOptions[]{
     {.name = "--deep", .help = "Also read and hash the bytes of every version at both sites."},
