@@ -1,6 +1,7 @@
 #pragma once
 
 #include <rocksdb/env.h>
+#include <rocksdb/listener.h>
 
 #include <array>
 #include <atomic>
@@ -97,6 +98,7 @@ class DriveRig {
   SimDisk disk_;
   std::atomic<bool> index_has_space_{true};
   std::atomic<bool> index_hangs_{false};
+  std::weak_ptr<rocksdb::EventListener> index_listener_;  ///< Expires when the index has closed.
   std::unique_ptr<rocksdb::Env> env_;
   Drive::Options drive_options_;
   std::shared_ptr<Drive> drive_;
