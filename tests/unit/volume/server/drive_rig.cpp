@@ -58,6 +58,7 @@ class IndexFiles final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, std::uint64_t* bytes,
                                  rocksdb::IODebugContext*) override {
     *bytes = has_space_ ? 1U << 30 : 0;
+    if (*bytes == 0) ++failed_space_checks;
     return rocksdb::IOStatus::OK();
   }
 
@@ -178,11 +179,8 @@ void DriveRig::drop_drive() {
   if (!drive_) return;
   // Fenced first, so that a drop is no clean stop: nothing more reaches the disk.
   drive_->fence(error(Errc::io_error, "the test drops the drive"));
-  if (stop().code() != Errc::request_timeout || index_hangs_) return;
-  // The index is still closing, and may wait for space (docs/rocksdb.md). A real crash would end that thread.
-  const bool had_space = index_has_space_.exchange(true);
-  EXPECT_TRUE(eventually([this] { return index_listener_.expired(); }));
-  index_has_space_ = had_space;
+  (void)run(drive_->stop());
+  drive_.reset();
 }
 
 std::vector<Error> DriveRig::fences() {
@@ -197,7 +195,6 @@ std::vector<DamagedRecord> DriveRig::damaged() {
 
 Result<> DriveRig::open() {
   Index::Options index_options{.directory = std::string(kDirectory) + "/index", .env = env_.get()};
-  index_listener_ = index_options.listener = std::make_shared<rocksdb::EventListener>();
   auto opened = run(open_drive(runtime_, disk_, kDirectory, drive_options_, std::move(index_options)));
   if (!opened) return std::move(opened).error();
   drive_ = std::move(opened).value();

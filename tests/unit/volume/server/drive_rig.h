@@ -1,7 +1,6 @@
 #pragma once
 
 #include <rocksdb/env.h>
-#include <rocksdb/listener.h>
 
 #include <array>
 #include <atomic>
@@ -33,6 +32,8 @@ void damage_index(rocksdb::Env& env, const std::string& directory, unsigned perc
 
 /// How many files of indexes were closed so far: by io threads, and by others.
 inline std::array<std::atomic<unsigned>, 2> index_files_closed{};
+/// How often RocksDB has checked for free space and found none.
+inline std::atomic<unsigned> failed_space_checks{0};
 
 /// A drive on a simulated disk, its index in memory; and the threads it needs.
 class DriveRig {
@@ -98,7 +99,6 @@ class DriveRig {
   SimDisk disk_;
   std::atomic<bool> index_has_space_{true};
   std::atomic<bool> index_hangs_{false};
-  std::weak_ptr<rocksdb::EventListener> index_listener_;  ///< Expires when the index has closed.
   std::unique_ptr<rocksdb::Env> env_;
   Drive::Options drive_options_;
   std::shared_ptr<Drive> drive_;
