@@ -38,7 +38,7 @@ tested_firnd() { echo "${shipped:-$root/build/${tested_preset:-release}}/bin/fir
 run_python_tests() {  # run_python_tests [pytest arguments]
   # Runs that overlap are in different shells, and so have different reports and drives.
   local report=$results/pytest-$BASHPID.xml drives=$root/build/pytest/$BASHPID status=0
-  [[ " $* " != *" --full "* ]] || ensure_packages full
+  [[ -z ${part:-} && " $* " != *" --full "* ]] || ensure_packages full
   rm -f "$report"
   mkdir -p "$drives"
   (cd tests && FIRND=$(tested_firnd) "$venv/bin/python" -m pytest -q --junitxml="$report" \
