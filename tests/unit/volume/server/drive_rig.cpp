@@ -55,10 +55,11 @@ class IndexFiles final : public rocksdb::FileSystemWrapper {
     if (!has_space_) return rocksdb::IOStatus::NoSpace("the test has filled the drive");
     return target()->NewWritableFile(name, options, file, context);
   }
-  rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, std::uint64_t* bytes,
-                                 rocksdb::IODebugContext*) override {
+  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions&, std::uint64_t* bytes,
+                                 rocksdb::IODebugContext* context) override {
     *bytes = has_space_ ? 1U << 30 : 0;
-    if (*bytes == 0) ++failed_space_checks;
+    // A failed flush passes a context, and a compaction names a table.
+    if (*bytes == 0 && context == nullptr && !path.ends_with(".sst")) ++failed_space_checks;
     return rocksdb::IOStatus::OK();
   }
 

@@ -32,7 +32,7 @@ void damage_index(rocksdb::Env& env, const std::string& directory, unsigned perc
 
 /// How many files of indexes were closed so far: by io threads, and by others.
 inline std::array<std::atomic<unsigned>, 2> index_files_closed{};
-/// How often RocksDB has checked for free space and found none.
+/// How often RocksDB's recovery thread has checked for free space and found none.
 inline std::atomic<unsigned> failed_space_checks{0};
 
 /// A drive on a simulated disk, its index in memory; and the threads it needs.
