@@ -24,14 +24,6 @@ void fill(DriveRig& rig) {
   ASSERT_EQ(rig.run(rig.drive().sync_index()).code(), Errc::drive_full);
 }
 
-/// Also waits for the end of a running recovery, beside which closing the index can block (docs/rocksdb.md).
-/// The rig's crash closes the index, unlike a real one.
-bool take_space(DriveRig& rig) {
-  const unsigned before = failed_space_checks;
-  rig.give_index_space(false);
-  return rig.eventually([&] { return bool(rig.run(rig.drive().sync_index())) || failed_space_checks > before; });
-}
-
 /// Any index change first writes the pending one.
 bool make_space(DriveRig& rig) {
   rig.give_index_space(true);
@@ -142,7 +134,8 @@ struct Life {
     for (int step = 0; step < steps && !::testing::Test::HasFatalFailure(); ++step) {
       const std::uint64_t dice = random() % 100;
       if (dice < 3) {
-        ASSERT_TRUE(take_space(rig));
+        rig.give_index_space(false);
+        (void)rig.run(rig.drive().sync_index());
       } else if (dice < 8) {
         ASSERT_TRUE(make_space(rig));
       } else if (dice < 60) {

@@ -17,6 +17,8 @@
 namespace firn::volume {
 namespace {
 
+std::atomic<unsigned> space_checks{0};
+
 /// An index file whose reads block while `hangs` is set.
 class IndexFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
@@ -55,11 +57,10 @@ class IndexFiles final : public rocksdb::FileSystemWrapper {
     if (!has_space_) return rocksdb::IOStatus::NoSpace("the test has filled the drive");
     return target()->NewWritableFile(name, options, file, context);
   }
-  rocksdb::IOStatus GetFreeSpace(const std::string& path, const rocksdb::IOOptions&, std::uint64_t* bytes,
-                                 rocksdb::IODebugContext* context) override {
+  rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, std::uint64_t* bytes,
+                                 rocksdb::IODebugContext*) override {
     *bytes = has_space_ ? 1U << 30 : 0;
-    // A failed flush passes a context, and a compaction names a table.
-    if (*bytes == 0 && context == nullptr && !path.ends_with(".sst")) ++failed_space_checks;
+    ++space_checks;
     return rocksdb::IOStatus::OK();
   }
 
@@ -208,7 +209,16 @@ Result<> DriveRig::stop() {
   return stopped;
 }
 
+/// Unlike a real crash, the rig closes the index, which can block beside an attempt to recover (docs/rocksdb.md).
+void DriveRig::await_idle_recovery() {
+  // A failing attempt checks for space a few times. After it, RocksDB only repeats that check.
+  const unsigned enough = space_checks + 20;
+  EXPECT_TRUE(
+      eventually([&] { return run(drive_->sync_index()).code() != Errc::drive_full || space_checks > enough; }));
+}
+
 void DriveRig::crash() {
+  if (drive_ && !index_has_space_) await_idle_recovery();
   disk_.cut_power_after(0);
   drop_drive();
   disk_.crash();

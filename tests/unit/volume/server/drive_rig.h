@@ -32,8 +32,6 @@ void damage_index(rocksdb::Env& env, const std::string& directory, unsigned perc
 
 /// How many files of indexes were closed so far: by io threads, and by others.
 inline std::array<std::atomic<unsigned>, 2> index_files_closed{};
-/// How often RocksDB's recovery thread has checked for free space and found none.
-inline std::atomic<unsigned> failed_space_checks{0};
 
 /// A drive on a simulated disk, its index in memory; and the threads it needs.
 class DriveRig {
@@ -94,6 +92,7 @@ class DriveRig {
 
  private:
   void drop_drive();
+  void await_idle_recovery();
 
   Runtime runtime_;
   SimDisk disk_;
