@@ -173,6 +173,7 @@ TEST(FullLocalDrive, LosesNothingWhereSpaceComesAndGoes) {
       // A removal that was not confirmed as durable may be lost.
       life.removed.clear();
       life.appended.clear();
+      rig.give_index_space(false);  // Also ends a running recovery.
       rig.crash();
       rig.give_index_space(true);
       continue;
@@ -180,6 +181,7 @@ TEST(FullLocalDrive, LosesNothingWhereSpaceComesAndGoes) {
     ASSERT_TRUE(make_space(rig));
     ASSERT_NO_FATAL_FAILURE(life.sync());
     ASSERT_NO_FATAL_FAILURE(life.check());
+    ASSERT_TRUE(rig.eventually([&rig] { return bool(rig.run(rig.drive().sync_index())); }));
     // RocksDB may still remember that it found no space.
     const auto stopped = rig.stop();
     ASSERT_TRUE(stopped || stopped.code() == Errc::drive_full);
