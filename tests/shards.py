@@ -21,12 +21,15 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "upgrade: is in upgrade/, or needs an earlier release; set automatically")
+    config.addinivalue_line("markers", "long: does more with --full, or runs only with it; set automatically")
 
 
 def pytest_itemcollected(item):
     releases = item.config.pluginmanager.get_plugin("harness.releases")
     if item.nodeid.startswith("upgrade/") or any(hasattr(releases, name) for name in item.fixturenames):
         item.add_marker("upgrade")
+    if "full" in item.fixturenames or "faults_only" in item.keywords:
+        item.add_marker("long")
 
 
 @pytest.hookimpl(trylast=True)

@@ -7,8 +7,7 @@ from harness.lone_writer import MAINTENANCE, PyIcebergWriter, duckdb_writer, wri
 
 
 @pytest.mark.parametrize("make_writer", [PyIcebergWriter, duckdb_writer])
-def test_a_writer_without_retries_sees_no_error_on_four_nodes(make_cluster, make_writer, rng, request):
-    full = request.config.getoption("--full")
+def test_a_writer_without_retries_sees_no_error_on_four_nodes(make_cluster, make_writer, rng, full):
     cluster = make_cluster()
     first, *others = cluster.nodes
     for node in others:

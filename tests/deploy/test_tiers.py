@@ -74,3 +74,13 @@ def test_it(number, worker_id):
         finally:
             compiler.kill()
     assert "8 passed" in result.stdout and (tmp_path / "second_worker_ran").exists(), result.stdout
+
+
+def test_the_long_tests_are_those_that_depend_on_the_option(tmp_path):
+    source = ("import pytest\n@pytest.fixture\ndef full(): pass\n@pytest.fixture\ndef rounds(full): pass\n"
+              "def test_scaled(rounds): pass\n@pytest.mark.faults_only\ndef test_soak(): pass\ndef test_api(): pass\n")
+    listed = run_pytest(tmp_path, source, "-p", "shards", "-m", "long", "--collect-only").stdout
+    assert re.findall(r"::(\w+)", listed) == ["test_scaled", "test_soak"]
+    readers = [path.name for path in (REPOSITORY / "tests").glob("*/*.py")
+               if re.search(r'getoption\("(--)?full', path.read_text())]
+    assert not readers, "only the fixture `full` puts a test into the nightly run"

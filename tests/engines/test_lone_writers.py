@@ -13,9 +13,9 @@ MERGE_ON_READ = "'write.delete.mode' = 'merge-on-read', 'write.update.mode' = 'm
 
 
 @pytest.fixture(params=[1, 4], ids=["one machine", "four nodes"])
-def lake(request, make_server, make_cluster):
+def lake(request, make_server, make_cluster, full):
     """The catalog as engines attach it, and a plain client of it."""
-    environment = {"FIRN_TABLE_MAINTENANCE": "auto"} if request.config.getoption("--full") else MAINTENANCE
+    environment = {"FIRN_TABLE_MAINTENANCE": "auto"} if full else MAINTENANCE
     if request.param == 1:
         server = make_server(environment=environment).start()
     else:
@@ -29,8 +29,8 @@ def lake(request, make_server, make_cluster):
 
 
 @pytest.fixture
-def changes(request):
-    return 300 if request.config.getoption("--full") else 30
+def changes(full):
+    return 300 if full else 30
 
 
 @pytest.mark.parametrize("properties", [NO_RETRIES, f"{NO_RETRIES}, {MERGE_ON_READ}"],

@@ -24,7 +24,8 @@ SECRET_KEY = "firn-test-root-secret-key"
 REPOSITORY = pathlib.Path(__file__).resolve().parents[2]
 
 # Below the ports that the kernel gives to clients (32768-60999), so that no connection of a test can take them.
-ALL_PORTS = range(20_000, 32_000)
+# Runs that overlap on one machine need a range each.
+ALL_PORTS = range(*map(int, os.environ.get("TEST_PORTS", "20000-32000").split("-")))
 # A port is chosen long before it is bound, so each pytest worker has its own share.
 WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 PORTS_EACH = len(ALL_PORTS) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))

@@ -38,8 +38,7 @@ def await_reason(admin, table, start):
 
 
 @pytest.mark.parametrize("make_writer", [PyIcebergWriter, duckdb_writer])
-def test_a_writer_without_retries_sees_no_error(make_server, make_writer, rng, request):
-    full = request.config.getoption("--full")
+def test_a_writer_without_retries_sees_no_error(make_server, make_writer, rng, full):
     server = make_server(environment={"FIRN_TABLE_MAINTENANCE": "auto"} if full else MAINTENANCE).start()
     server.client().create_bucket(Bucket="lake")
     catalog = Rest(server, "lake")

@@ -56,11 +56,12 @@ python_shard() { run_python_tests --shard "$shard/$shards" ${brief:+--sample 3} 
 # short_form [pytest arguments]: without the tests that the parts `upgrade` and `engines` run.
 short_form() { python_shard -m "not upgrade and not engines" "$@"; }
 
-# long_form [pytest arguments]: one long test can take most of an hour, so a brief run takes the short forms.
+# long_form [pytest arguments]: the tests that have a long form. Other parts run the rest.
+# One long test can take most of an hour, so a brief run takes the short forms.
 long_form() {
-  local full=--full
-  [ -z "$brief" ] || full=
-  python_shard $full --engines -m "not upgrade" "$@"
+  local selection=(--full -m long)
+  [ -z "$brief" ] || selection=(-m "not upgrade")
+  python_shard --engines "${selection[@]}" "$@"
 }
 
 part_files() { check "$root/dev" dist ${CHART_IMAGE:+--chart-image "$CHART_IMAGE"}; }
@@ -71,7 +72,7 @@ part_faults() { short_form "${side_by_side[@]}" fault; }
 part_cluster() { short_form "${side_by_side[@]}" cluster; }
 part_slow() { short_form "${side_by_side[@]}" --slow "${feature_folders[@]}" deploy; }
 part_engines() { python_shard --whole-files --engines -m "engines and not upgrade"; }
-part_kubernetes() { long_form --whole-files kubernetes; }
+part_kubernetes() { long_form -m "" --whole-files kubernetes; }
 
 part_deploy() {
   # This test needs Docker. test_examples.py checks the same file with conda-forge's Compose, in the part `engines`.
@@ -151,16 +152,15 @@ part_long-procedures() {
   local day
   day=$(today)
   FIRN_PROCEDURE_SEEDS=${day}00-${day}99 FIRN_PROCEDURE_CLUSTER_SEEDS=${day}00-${day}19 \
-    long_form "${two_per_core[@]}" procedures
+    long_form -m "" "${two_per_core[@]}" procedures
 }
 
 part_long-table-model() { long_form tables/test_model.py; }
-part_long-objects() { long_form --deselect tables/test_model.py s3 tables engines/test_lone_writers.py; }
+part_long-objects() { long_form --deselect tables/test_model.py s3 compat tables engines; }
 part_long-lifecycle() { long_form lifecycle; }
 part_long-sites() { long_form sites; }
 part_long-identity() { long_form identity; }
 part_long-console() { long_form console monitoring; }
-part_long-upgrade() { long_form -m upgrade --deselect upgrade/test_encoded_types.py; }
 part_long-faults() { long_form fault; }
 part_long-cluster() { long_form cluster; }
 
