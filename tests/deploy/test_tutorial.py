@@ -34,10 +34,10 @@ def is_ready():
 class Reader:
     """Follows a page in two terminals: the server's and the clients'."""
 
-    def __init__(self, home):
+    def __init__(self, home, programs):
         checkout = home / "firn"
         (checkout / "build" / "release").mkdir(parents=True)
-        (checkout / "build" / "release" / "bin").symlink_to(find_binary().resolve().parent)
+        (checkout / "build" / "release" / "bin").symlink_to(programs)
         environment = {"HOME": str(home), "PATH": f"{pathlib.Path(sys.executable).parent}:{os.defpath}",
                        "PYTHONPATH": sysconfig.get_path("purelib"), "PIP_NO_INDEX": "1",
                        "AWS_EC2_METADATA_DISABLED": "true"}
@@ -69,8 +69,13 @@ class Reader:
 
 
 @pytest.fixture
-def reader(own_network, tmp_path):  # noqa: F811
-    made = Reader(tmp_path)
+def programs():
+    return find_binary().resolve().parent
+
+
+@pytest.fixture
+def reader(programs, own_network, tmp_path):  # noqa: F811
+    made = Reader(tmp_path, programs)
     yield made
     made.client.close()
     made.server.close()
