@@ -107,7 +107,8 @@ def test_errors_point_to_the_status_if_the_other_voters_are_frozen(make_cluster)
         node.freeze()
     for process in [Firn(asked).start(*words) for words in (["usage"], ["verify"], ["drain-drive", 1])]:
         errors = process.communicate(timeout=120)[1]
-        assert process.returncode == 1 and "metadata leader" in errors and "Run 'firn status'" in errors
+        assert process.returncode == 1 and "Run 'firn status'" in errors
+        assert "metadata leader" in errors or "a majority of the metadata nodes" in errors
 
 
 def test_errors_name_the_node_that_has_the_drive_or_the_job(start, make_server):

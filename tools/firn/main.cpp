@@ -32,6 +32,7 @@ std::string describe(const Error& failure) {
   if (failure.message.empty()) return std::string(to_string(failure.code)) + " " + failure.detail;
   // The node that was asked is running, so the cause is another node.
   const bool lacks_leader = failure.message.ends_with("no response from a metadata leader") ||
+                            failure.message.ends_with("a majority of the metadata nodes.") ||
                             failure.message.ends_with("the metadata leader is not responding");
   if (!lacks_leader) return failure.message;
   return cli::followed_by(failure, "Run 'firn status' to see which nodes are unreachable.").message;
