@@ -210,7 +210,8 @@ def test_a_cluster_gets_more_metadata_groups_by_a_restore(make_cluster, rng, tmp
     for number in range(100):
         s3.put_object(Bucket="new", Key=f"{number}", Body=b"x")
     grown = [group["applied_index"] - seen for group, seen in zip(groups_of(cluster), before)]
-    assert max(grown) == grown[1] >= 80, f"a new bucket goes to a new group: {grown}"
+    # The first group also commits the background work after the restore.
+    assert grown[1] >= 80 > grown[2], f"a new bucket goes to a new group: {grown}"
 
 
 @pytest.mark.parametrize("drives", ["with their data", "empty"])

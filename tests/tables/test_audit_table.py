@@ -204,7 +204,8 @@ def test_a_restored_backup_has_its_rows_after_later_commits_and_an_expiry(make_s
     eventually(lambda: saved not in str(load(store, AUDIT).metadata.metadata_log) + metadata_key(store), 60)
     firn.json("table", "compact", AUDIT)
     firn.json("table", "expire", AUDIT, "--older-than", "0s")
-    s3.head_object(Bucket="lake", Key=saved)
+    trash = s3.list_objects_v2(Bucket="lake", Prefix=".firn-trash/")["Contents"]
+    assert any(row["Key"].endswith(saved) for row in trash), "the trash keeps the bytes that the backup names"
     restore(store, tmp_path / "backup")
     store.start().client().put_object(Bucket="lake", Key="after")
     assert "before" in [row["key"] for row in await_key(store, AUDIT, "after")]
