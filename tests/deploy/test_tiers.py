@@ -8,7 +8,7 @@ import sys
 import pytest
 
 import tiers
-from harness.server import REPOSITORY
+from harness.server import REPOSITORY, free_port
 
 
 def run_pytest(folder, source, *options, path="test_sample.py"):
@@ -84,3 +84,8 @@ def test_the_long_tests_are_those_that_depend_on_the_option(tmp_path):
     readers = [path.name for path in (REPOSITORY / "tests").glob("*/*.py")
                if re.search(r'getoption\("(--)?full', path.read_text())]
     assert not readers, "only the fixture `full` puts a test into the nightly run"
+
+
+def test_servers_that_have_not_started_get_different_ports():
+    ports = [free_port() for _ in range(20_000)]
+    assert all(len(set(ports[at:at + 4])) == 4 for at in range(len(ports) - 4))

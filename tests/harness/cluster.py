@@ -1,14 +1,12 @@
 """Several firnd processes on this machine that form one cluster."""
 
 import pathlib
-import random
 import shutil
 import signal
-import socket
 import time
 
 from harness.network import Network, Unavailable
-from harness.server import ACCESS_KEY, PORTS, SECRET_KEY, DidNotStart, FirnServer
+from harness.server import ACCESS_KEY, SECRET_KEY, DidNotStart, FirnServer, free_port
 
 CLUSTER_KEY = "firn-test-cluster-key"
 # Below each other: S3's ports, then metadata's, then those of shards.
@@ -20,21 +18,7 @@ WHY_NOT_WHOLE = ("objects_below_full_redundancy", "why_unknown", "repair", "grow
 
 def free_ports(count):
     """The first of so many neighbouring ports that are free, and free at the offsets too."""
-    for _ in range(1000):
-        first = random.SystemRandom().choice(PORTS[: -SHARD_OFFSET - count])
-        wanted = [first + offset + i for offset in (0, METADATA_OFFSET, SHARD_OFFSET) for i in range(count)]
-        if all(is_free(port) for port in wanted):
-            return first
-    raise RuntimeError("no free ports")
-
-
-def is_free(port):
-    with socket.socket() as probe:
-        try:
-            probe.bind(("127.0.0.1", port))
-            return True
-        except OSError:
-            return False
+    return free_port([offset + i for offset in (0, METADATA_OFFSET, SHARD_OFFSET) for i in range(count)])
 
 
 class Places:

@@ -1,5 +1,6 @@
 """A firnd process that belongs to a test: own port, own drives, ended by its process id."""
 
+import collections
 import contextlib
 import http.client
 import json
@@ -30,6 +31,8 @@ ALL_PORTS = range(*map(int, os.environ.get("TEST_PORTS", "20000-32000").split("-
 WORKER = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
 PORTS_EACH = len(ALL_PORTS) // int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
 PORTS = ALL_PORTS[WORKER * PORTS_EACH:(WORKER + 1) * PORTS_EACH]
+# Their servers may not have started yet, or be down for a while.
+RECENT_PORTS = collections.deque(maxlen=len(PORTS) // 20)
 
 
 def find_binary(name="firnd"):
@@ -38,15 +41,23 @@ def find_binary(name="firnd"):
     return firnd.with_name(name)
 
 
-def free_port():
+def is_free(port):
+    with socket.socket() as probe:
+        try:
+            probe.bind(("127.0.0.1", port))
+            return True
+        except OSError:
+            return False
+
+
+def free_port(offsets=(0,)):
+    """A port from which each of the offsets leads to a free one."""
     for _ in range(1000):
-        port = random.SystemRandom().choice(PORTS)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
+        first = random.SystemRandom().choice(PORTS[:len(PORTS) - max(offsets)])
+        wanted = [first + offset for offset in offsets]
+        if all(port not in RECENT_PORTS and is_free(port) for port in wanted):
+            RECENT_PORTS.extend(wanted)
+            return first
     raise RuntimeError("no free port")
 
 
