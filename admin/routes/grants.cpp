@@ -150,13 +150,17 @@ json::object add_grant(Entity& entity, Grant grant) {
   return granted;
 }
 
+/// A role session also counts as each user and role that it descends from.
 bool would_outlast(const identity::Principal& caller, const Entity& holder, const Grant& grant,
                    const identity::View& view) {
-  if (holder.id == caller.id) return true;
-  if (holder.kind != EntityKind::group || grant.level != GrantLevel::admin) return false;
-  const Entity* const user = view.entity_by_id(caller.id);
-  return std::ranges::count(caller.session.group_names, holder.name) > 0 ||
-         (user != nullptr && std::ranges::count(user->groups, holder.id) > 0);
+  const bool is_group_admin = holder.kind == EntityKind::group && grant.level == GrantLevel::admin;
+  if (is_group_admin && std::ranges::count(caller.session.group_names, holder.name) > 0) return true;
+  const auto benefits = [&](const std::string& id) {
+    const Entity* const user = view.entity_by_id(id);
+    return id == holder.id || (is_group_admin && user != nullptr && std::ranges::count(user->groups, holder.id) > 0);
+  };
+  return benefits(caller.id) ||
+         std::ranges::any_of(caller.session.origins, [&](const auto& origin) { return benefits(origin.first); });
 }
 
 /// Why the grant gives nothing now. Empty if it does, or if that is unknown.

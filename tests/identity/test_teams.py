@@ -7,7 +7,8 @@ import requests
 
 from harness.catalog import SCHEMA, Rest, table_path
 from harness.firn import Firn
-from harness.identities import allow, assume_role, deny, document, error_code, iam, make_account, make_user, unique
+from harness.identities import (allow, assume_role, deny, document, error_code, iam, make_account, make_role, make_user,
+                                unique)
 from harness.table_rights import catalog_arn
 from harness.teams import admin_call, everyday_commands, firn_as, grant, team_table
 
@@ -118,6 +119,33 @@ def test_nobody_grants_more_than_they_hold(server, bucket, table, group):
     limited_root = assume_role(server, policy=[allow("*"), hidden])
     for lead in (lead_of(server, bucket, hidden), lead_of(server, table.full_name), limited_root):
         assert admin_call(lead, "POST", "tables/undrop", table=table.full_name, **{"as": "db.mine"})[0] == 403
+
+
+def test_a_grant_to_another_group_of_the_grantor_lasts_until_it_is_revoked(server, bucket, table, group):
+    lead, admins, firn = make_user(server), unique("admins"), Firn(server)
+    firn.text("group", "add", admins, "--member", lead.name)
+    firn.text("group", "add-member", group, lead.name)
+    assert grant(server, "admin", bucket, group=admins) == 200
+    for caller in (lead, assume_role(lead)):
+        assert [grant(caller, level, bucket, group=group) for level in ("admin", "write")] == [403, 200]
+    firn.text("group", "remove-member", admins, lead.name)
+    rest = Rest(server, bucket, lead)
+    assert rest.metadata("orders") == table.metadata and expire(lead, table) == 403
+    assert [each["name"] for each in firn.json("grants", "--user", lead.name)["grants"]] == [group]
+    firn.text("revoke", bucket, "--group", group)
+    assert rest.send("GET", table_path("orders")).status_code == 403
+
+
+def test_a_role_session_does_not_grant_to_the_identities_that_it_descends_from(server, bucket, group):
+    user, first, admin = make_user(server, [allow("sts:*")]), unique("role"), unique("role")
+    session = assume_role(user, make_role(server, [allow("sts:*")], RoleName=first))
+    session = assume_role(session, make_role(server, RoleName=admin))
+    assert grant(server, "admin", bucket, role=admin) == 200
+    assert grant(session, "admin", bucket, user=make_user(server).name) == 200
+    iam(server).add_user_to_group(GroupName=group, UserName=user.name)
+    assert grant(session, "write", bucket, group=group) == 200
+    own = ({"role": admin}, {"role": first}, {"user": user.name}, {"group": group})
+    assert [grant(session, "admin", bucket, **each) for each in own] == [403] * 4
 
 
 def test_a_team_does_not_remove_a_policy_that_only_has_a_grants_name(server, bucket, group):
