@@ -181,6 +181,8 @@ def test_give_a_team_access(start_server, tmp_path):
 
         guide.shell(f"export AWS_ACCESS_KEY_ID={server.access_key} AWS_SECRET_ACCESS_KEY={server.secret_key}")
         guide.run("See what each team uses")
+        guide.run("Take access away", count=1)
+        assert re.findall(r"sales-lead +(\w+)", guide.shell("firn table access sales/db.orders")) == ["read"]
         guide.run("Take access away")
         assert not re.search("sales-lead|analyst", guide.shell("firn table access sales/db.orders"))
 
