@@ -4,11 +4,20 @@ import json
 
 import pytest
 import requests
-
 from harness.catalog import SCHEMA, Rest, table_path
 from harness.firn import Firn
-from harness.identities import (allow, assume_role, deny, document, error_code, iam, make_account, make_role, make_user,
-                                unique)
+from harness.identities import (
+    allow,
+    assume_role,
+    deny,
+    document,
+    error_code,
+    iam,
+    make_account,
+    make_role,
+    make_user,
+    unique,
+)
 from harness.table_rights import catalog_arn
 from harness.teams import admin_call, everyday_commands, firn_as, grant, team_table
 
