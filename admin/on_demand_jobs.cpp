@@ -37,6 +37,7 @@ boost::asio::awaitable<void> OnDemandJobs::carry_out(std::string name, Work work
   const Error& failure = result.error();
   job.error = std::string(to_string(failure.code)) + (failure.detail.empty() ? "" : ": " + failure.detail);
   if (!failure.message.empty()) job.error = failure.message;
+  job.unavailable = failure.code == Errc::durability_unavailable || failure.code == Errc::ambiguous;
   job.state = "failed";
   log::warn("{} failed: {}", name, job.error);
 }
@@ -61,6 +62,7 @@ boost::json::object OnDemandJobs::state(const std::string& name, std::optional<s
   }
   if (job->state == "done") state["result"] = job->result;
   if (job->state == "failed") state["error"] = job->error;
+  if (job->unavailable) state["unavailable"] = true;
   return state;
 }
 

@@ -48,6 +48,7 @@ class OnDemandJobs {
     std::uint64_t run = 0;
     std::string state = "running";
     std::string error;
+    bool unavailable = false;  ///< It failed for lack of a leader or a quorum.
     boost::json::object result;
     std::function<Progress()> progress;
   };

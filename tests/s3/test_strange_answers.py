@@ -9,6 +9,8 @@ import pytest
 
 from harness.firn import Firn
 
+STATUS_HINT = " Run 'firn status' to check the server's health."
+
 
 @pytest.fixture
 def asked_of(tmp_path):
@@ -46,3 +48,17 @@ def test_an_answer_of_another_form_is_told_and_ends_nothing_badly(asked_of, comm
 def test_a_refusal_does_not_steer_the_terminal(asked_of):
     refusal = b"<Error><Code>No</Code><Message>&#27;]0;title&#7;\x1b[2Jnever</Message></Error>"
     assert asked_of(refusal, status=403).refused("status") == "No: \\x1b]0;title\\x07\\x1b[2Jnever"
+
+
+@pytest.mark.parametrize("command, status, hint", [
+    ("usage", 503, STATUS_HINT), ("usage", 500, STATUS_HINT),
+    ("usage", 501, ""), ("usage", 400, ""), ("status", 503, "")])
+def test_a_server_error_points_to_the_status_whatever_its_message(asked_of, command, status, hint):
+    error = b"<Error><Code>Any</Code><Message>Any text.</Message></Error>"
+    assert asked_of(error, status).refused(command) == "Any: Any text." + hint
+
+
+@pytest.mark.parametrize("fields, hint", [({"unavailable": True}, STATUS_HINT), ({}, "")])
+def test_a_job_without_quorum_points_to_the_status_whatever_its_message(asked_of, fields, hint):
+    job = {"state": "failed", "error": "Any text."} | fields
+    assert asked_of(json.dumps(job).encode()).refused("fsck") == "Any text." + hint

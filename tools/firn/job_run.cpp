@@ -59,7 +59,8 @@ Result<object> run_job(const AdminClient& server, const JobRequest& job,
     return result->as_object();
   }
   const std::string why = text_at(*state, "error");
-  return client_error(Errc::internal, why.empty() ? "the server restarted before " + job.name + " finished" : why);
+  const Errc code = flag_in(*state, "unavailable") ? Errc::slow_down : Errc::internal;
+  return client_error(code, why.empty() ? "the server restarted before " + job.name + " finished" : why);
 }
 
 Activity activity_of(std::string title, const object& progress) {

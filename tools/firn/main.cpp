@@ -29,13 +29,13 @@ const char* advice_for(const Error& failure) {
 }
 
 std::string describe(const Error& failure) {
-  if (failure.message.empty()) return std::string(to_string(failure.code)) + " " + failure.detail;
-  // The node that was asked is running, so the cause is another node.
-  const bool lacks_leader = failure.message.ends_with("no response from a metadata leader") ||
-                            failure.message.ends_with("a majority of the metadata nodes.") ||
-                            failure.message.ends_with("the metadata leader is not responding");
-  if (!lacks_leader) return failure.message;
-  return cli::followed_by(failure, "Run 'firn status' to see which nodes are unreachable.").message;
+  return failure.message.empty() ? std::string(to_string(failure.code)) + " " + failure.detail : failure.message;
+}
+
+/// Errc::slow_down is a failure on a running server. Its status shows the usual causes, such as a lost quorum.
+Error with_status_hint(const Error& failure, const cli::Command& command) {
+  if (failure.code != Errc::slow_down || command.name == "status") return failure;
+  return cli::followed_by(failure, "Run 'firn status' to check the server's health.");
 }
 
 int fail(const Error& failure, bool json) {
@@ -58,9 +58,11 @@ int main(int argc, char** argv) {
   const auto& [command, arguments] = std::get<cli::Invocation>(*line);
   const bool json = arguments.flag("--json");
   const cli::Environment environment = [](const char* name) -> const char* { return std::getenv(name); };
-  if (cli::is_watched(*command, arguments)) return fail(cli::watch(*command, arguments, environment), json);
+  if (cli::is_watched(*command, arguments)) {
+    return fail(with_status_hint(cli::watch(*command, arguments, environment), *command), json);
+  }
   const auto outcome = cli::run(*command, arguments, environment);
-  if (!outcome) return fail(outcome.error(), json);
+  if (!outcome) return fail(with_status_hint(outcome.error(), *command), json);
   fmt::print("{}",
              json ? escape_terminal_controls(boost::json::serialize(outcome->result)) + "\n" : outcome->report.text);
   return static_cast<int>(outcome->report.exit_code);
