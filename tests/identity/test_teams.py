@@ -4,6 +4,7 @@ import json
 
 import pytest
 import requests
+
 from harness.catalog import SCHEMA, Rest, table_path
 from harness.firn import Firn
 from harness.identities import (
