@@ -107,7 +107,7 @@ JsonTask check_stop(const RouteRequest&, const NodeServices&);
 JsonTask init_cluster(Cluster*);
 JsonTask survey_recovery(Node&);
 JsonTask begin_recovery(const RouteRequest&, Node&);
-JsonTask finish_recovery(Node&);
+JsonTask finish_recovery(Node&, health::Monitor&);
 JsonTask declare_pool(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);

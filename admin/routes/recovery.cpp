@@ -13,6 +13,7 @@
 #include "firn/node/cluster.h"
 #include "firn/node/drives/drives.h"
 #include "firn/node/node.h"
+#include "health/monitor.h"
 #include "route.h"
 
 namespace firn::server {
@@ -100,11 +101,13 @@ Task<boost::json::object> begin_recovery(const RouteRequest& request, Node& node
   co_return boost::json::object{{"restarting", true}};
 }
 
-Task<boost::json::object> finish_recovery(Node& node) {
+Task<boost::json::object> finish_recovery(Node& node, health::Monitor& health) {
   if (node.state().restarting()) co_return denial("The node is restarting.");
   const std::function<Result<>()> finish = [&node] { return RecoveryFiles(node.options().drives).finish(); };
   CO_TRY(co_await run_blocking(node.runtime(), finish));
   node.state().set_keeps_orphans(false);
+  // Other nodes list the results of this node's last checks.
+  co_await health.await_checks(health.refresh());
   co_return boost::json::object();
 }
 

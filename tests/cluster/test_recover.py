@@ -43,7 +43,8 @@ def finish(node, nodes):
     health.raised(node, "recovery_unfinished")
     assert reasons(node)
     assert "The recovery is finished" in Firn(node).text("recover", "--finish")
-    health.cleared(node, "recovery_unfinished")
+    for each in nodes:
+        health.cleared(each, "recovery_unfinished", seconds=0)
     assert not reasons(node) and not leftovers(nodes)
     assert "No recovery is under way" in Firn(node).text("recover", "--finish")
 
