@@ -73,6 +73,21 @@ def groups_of(cluster):
     return cluster.living()[0].status()["metadata_groups"]
 
 
+def await_idle_groups(cluster):
+    """Waits for the end of the background work after a restore. Returns each group's applied index."""
+    samples = []
+
+    def is_idle():
+        time.sleep(1)
+        samples.append([group["applied_index"] for group in groups_of(cluster)])
+        # Most jobs run at least every 5 s.
+        return len(samples) > 6 and sum(samples[-1]) - sum(samples[-7]) < 10
+
+    cluster.wait_until(lambda: cluster.living()[0].status()["reconciliation"]["state"] == "done", 120)
+    cluster.wait_until(is_idle, 120)
+    return samples[-1]
+
+
 @pytest.mark.parametrize("groups", [1, 3])
 def test_the_last_voter_goes_on_with_all_that_it_had(make_cluster, rng, groups):
     cluster = make_cluster(flags=[*SPARE, "--metadata-groups", str(groups)]).start()
@@ -204,14 +219,13 @@ def test_a_cluster_gets_more_metadata_groups_by_a_restore(make_cluster, rng, tmp
     assert len(groups_of(cluster)) == 3
     for node in cluster.nodes:
         holds(node, bodies)
-    before = [group["applied_index"] for group in groups_of(cluster)]
+    before = await_idle_groups(cluster)
     s3 = cluster.nodes[3].client(retries=8)
     s3.create_bucket(Bucket="new")
     for number in range(100):
         s3.put_object(Bucket="new", Key=f"{number}", Body=b"x")
     grown = [group["applied_index"] - seen for group, seen in zip(groups_of(cluster), before)]
-    # The first group also commits the background work after the restore.
-    assert grown[1] >= 80 > grown[2], f"a new bucket goes to a new group: {grown}"
+    assert max(grown) == grown[1] >= 80, f"a new bucket goes to a new group: {grown}"
 
 
 @pytest.mark.parametrize("drives", ["with their data", "empty"])
