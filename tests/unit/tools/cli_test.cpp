@@ -338,6 +338,14 @@ TEST(AReport, NamesObjectsThatCantBeReadAndLeavesTheTerminalAlone) {
   EXPECT_THAT(verify_report(found), HasSubstr("and 400 more (see --json)"));
 }
 
+TEST(AReport, SaysThatDamagedExtentsHaveLostNoData) {
+  const Report damaged = render({"verify"}, {{"problems", 1}, {"extents", object{{"damaged", 1}}}});
+  EXPECT_THAT(damaged.text, HasSubstr("lost no data"));
+  EXPECT_EQ(damaged.exit_code, ExitCode::damage_found);
+  const object unreadable{{"problems", 1}, {"extents", object{{"unreadable", 1}}}};
+  EXPECT_THAT(verify_report(unreadable), testing::Not(HasSubstr("lost no data")));
+}
+
 TEST(AReport, EscapesControlCharactersOfTwoBytesAndNoOtherLetters) {
   const array names{"bucket/\xC2\x9B[2J", "bucket/\xC2\x80\xC2\x9F", "bucket/\xC2\xA0\xC3\x9B"};
   const object found{{"unreadable_objects", object{{"count", 3}, {"names", names}}}};

@@ -86,6 +86,11 @@ Report render_verify(const boost::json::object& verify, const Arguments&) {
   if (const auto count = number_in(extents, "short_of_a_drive"); count > 0) {
     text += fmt::format("  {} with a shard on a drive that is out\n", format_count(count, "extent"));
   }
+  if (number_in(extents, "damaged") > 0) {
+    text +=
+        "Damaged extents have lost no data: they are readable, and queued for repair.\n"
+        "They are expected until repair has filled a replaced or empty drive. `firn status` shows the progress.\n";
+  }
   return with_verdict(text, verify);
 }
 
