@@ -20,11 +20,11 @@ Task<> FileJournal::record(std::string_view key) {
 }
 
 Task<> FileJournal::discard_own() {
-  for (const std::string& key : std::exchange(own_keys_, {})) CO_TRY(co_await delete_unpinned({key}));
+  for (const std::string& key : std::exchange(own_keys_, {})) CO_TRY(co_await delete_unpinned({key}, false));
   co_return Unit{};
 }
 
-Task<> FileJournal::clear(const std::set<std::string>& kept_keys) {
+Task<> FileJournal::clear(const std::optional<std::set<std::string>>& named_keys) {
   own_keys_.clear();
   const metadata::ListEntries query{
       .scope = fence_.scope, .kind = std::string(kNewFileKind), .prefix = prefix_, .limit = metadata::kEntryChangesMax};
@@ -37,21 +37,23 @@ Task<> FileJournal::clear(const std::set<std::string>& kept_keys) {
     std::vector<std::string> keys;
     for (const metadata::Entry& entry : page.rows) {
       changes.push_back(remove_entry(kNewFileKind, entry.key));
-      if (std::string key = entry.key.substr(prefix_.size()); !kept_keys.contains(key)) keys.push_back(std::move(key));
+      std::string key = entry.key.substr(prefix_.size());
+      if (!named_keys || !named_keys->contains(key)) keys.push_back(std::move(key));
     }
-    const Result<> deleted = co_await delete_unpinned(std::move(keys));
+    const Result<> deleted = co_await delete_unpinned(std::move(keys), !named_keys);
     if (deleted.code() != Errc::no_such_bucket) CO_TRY(deleted);
     CO_TRY(co_await change_fenced(context_.metadata, fence_, std::move(changes)));
   }
 }
 
-Task<> FileJournal::delete_unpinned(std::vector<std::string> keys) {
-  // The guard may be off, and a dropped table that can be brought back has no pins. This query covers both.
+Task<> FileJournal::delete_unpinned(std::vector<std::string> keys, bool may_be_committed) {
+  // The guard may be off, so the deletion itself does not check the pins.
   const metadata::GetTableClaims query{bucket_, std::move(keys)};
   CO_TRY_LET(const auto claims, co_await context_.metadata.read(query));
   std::vector<std::string> unused;
   for (std::size_t i = 0; i < claims.size(); ++i) {
-    if (claims[i] != metadata::TableClaim::located) continue;
+    if (claims[i] == metadata::TableClaim::pinned) continue;
+    if (may_be_committed && claims[i] != metadata::TableClaim::located) continue;
     const metadata::UploadQuery uploads{.bucket = bucket_, .prefix = unused.emplace_back(query.keys[i])};
     CO_TRY_LET(const metadata::UploadPage page, co_await context_.store.list_uploads(uploads));
     for (const metadata::Upload& upload : page.uploads) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -23,11 +24,12 @@ class FileJournal {
   /// Deletes the files that this object has recorded. The caller knows that no commit will name them.
   Task<> discard_own();
   /// Under the table's claim, when no share is running: deletes the recorded files and uploads of all nodes that are
-  /// neither pinned nor in `kept_keys`, and empties the journal.
-  Task<> clear(const std::set<std::string>& kept_keys);
+  /// neither pinned nor in `named_keys`, and empties the journal. `named_keys` has all that a commit may have named.
+  /// If that is unknown, the files of a dropped table stay: it has no pins, and may be brought back.
+  Task<> clear(const std::optional<std::set<std::string>>& named_keys);
 
  private:
-  Task<> delete_unpinned(std::vector<std::string> keys);
+  Task<> delete_unpinned(std::vector<std::string> keys, bool may_be_committed);
 
   SchedulerContext& context_;
   const BucketId bucket_;

@@ -66,7 +66,7 @@ Task<> ShareOffers::cancel(const std::string& key) {
   }
 }
 
-Task<> ShareOffers::finish(std::set<std::string> kept_keys) {
+Task<> ShareOffers::finish(std::optional<std::set<std::string>> named_keys) {
   control_.set_journal(nullptr);
   offers_.clear();
   const metadata::ListEntries query{fence_.scope, std::string(ShareRecord::kKind), share_prefix(fence_.key)};
@@ -75,7 +75,7 @@ Task<> ShareOffers::finish(std::set<std::string> kept_keys) {
     for (const metadata::Entry& entry : page.rows) CO_TRY(co_await cancel(entry.key));
     more = page.truncated;
   }
-  co_return co_await journal_.clear(kept_keys);
+  co_return co_await journal_.clear(named_keys);
 }
 
 }  // namespace firn::iceberg

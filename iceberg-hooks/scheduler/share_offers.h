@@ -23,7 +23,7 @@ class ShareOffers final : public ShareBoard {
   Task<bool> withdraw(std::size_t index) override;
   Task<std::optional<std::string>> await_receipt(std::size_t index,
                                                  std::chrono::steady_clock::time_point expected) override;
-  Task<> finish(std::set<std::string> kept_keys) override;
+  Task<> finish(std::optional<std::set<std::string>> named_keys) override;
 
  private:
   /// Removes the entries of a share. Its node can then neither record a file nor deliver a result.

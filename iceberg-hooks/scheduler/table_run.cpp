@@ -140,7 +140,7 @@ Task<> TableRun::run_jobs() {
   if (!key->is_remote()) CO_TRY(co_await read_duties(key->bucket, false));
   if (!key->is_remote() && !is_dry_run() && context_.has_level_4()) {
     // An earlier attempt may have left shares and files.
-    CO_TRY(co_await offers_.emplace(context_, control_, *key, assignment_.fence).finish({}));
+    CO_TRY(co_await offers_.emplace(context_, control_, *key, assignment_.fence).finish(std::nullopt));
   }
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, *key, assignment_.fence));
   if (key->is_remote()) CO_TRY(co_await read_duties(table.bucket.id, true));

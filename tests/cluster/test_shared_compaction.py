@@ -2,7 +2,8 @@
 
 import pytest
 
-from harness.backlogs import backlog_files, uncommitted
+from harness.backlogs import backlog_files, stored_paths, uncommitted
+from harness.catalog import table_path
 from harness.compaction import check_snapshot, new_table
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
 from harness.table_jobs import await_checked, await_run
@@ -92,3 +93,19 @@ def test_the_committer_repeats_a_share_that_hangs_and_one_whose_result_was_chang
     hung.gate.open()
     wait_for(lambda: hung.metrics()["firn_table_jobs_running"] == 0)
     assert uncommitted(hung, backlog.table) == set()
+
+
+@pytest.mark.parametrize("purge", [False, True])
+def test_a_drop_during_the_job_leaves_none_of_its_files(backlog, purge):
+    nodes, table, quick = backlog.cluster.nodes, backlog.table, backlog.others[0]
+    committed = table.refresh().reachable()
+    quick.gate.open()
+    wait_for(lambda: uncommitted(quick, table, ".share"))
+    table.rest.ok("DELETE", table_path(table.name), params={"purgeRequested": purge})
+    for node in nodes:
+        node.gate.open()
+    wait_for(lambda: all(node.metrics()["firn_table_jobs_running"] == 0 for node in nodes))
+    assert stored_paths(quick, table) - committed == set()
+
+    TableAdmin(quick).undrop(table.full_name)
+    assert sorted(row["id"] for row in table.refresh().rows()) == list(range(100 * PARTITIONS))

@@ -29,8 +29,9 @@ class ShareBoard {
   /// Waits for the result of a share that was taken. Nothing if its node has failed, or is long past `expected`.
   virtual Task<std::optional<std::string>> await_receipt(std::size_t index,
                                                          std::chrono::steady_clock::time_point expected) = 0;
-  /// Cancels all shares, and deletes the recorded files that are neither committed nor in `kept_keys`.
-  virtual Task<> finish(std::set<std::string> kept_keys) = 0;
+  /// Cancels all shares, and deletes the recorded files that are not committed. `named_keys` has all that the
+  /// batch's commit may have named. It is unset for the batch of an earlier attempt.
+  virtual Task<> finish(std::optional<std::set<std::string>> named_keys) = 0;
 };
 
 /// Writes the outputs of an offered share, and returns the receipt for its job. Commits nothing.
