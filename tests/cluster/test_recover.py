@@ -144,7 +144,8 @@ def test_a_lost_quorum_is_recovered_and_a_late_node_rejoins(make_cluster, rng, r
     late.launch()
     lost.launch()
     plan = await_plan(cluster, left[0], f"stale metadata of node {late.number} ")
-    assert recover(left[0], "--accept-loss", plan).returncode in (0, 1, 3)
+    done = recover(left[0], "--accept-loss", plan)
+    assert "The metadata is recovered" in done.stdout, done
     cluster.wait_until_whole(120)
     assert recover(left[0], "--accept-loss", plan).returncode == 0
     finish(left[0], cluster.nodes)

@@ -62,6 +62,17 @@ TEST(RecoveryPlan, GetsAnotherIdWhenANodeReturns) {
   EXPECT_NE(plan_id(choose_plan(survey, false), survey, ""), before);
 }
 
+TEST(RecoveryPlan, KeepsTheIdOfARejoinUnlessAnotherNodeIsStale) {
+  Survey survey{with_log(1, 0), with_log(2, 99, 4), with_log(3, 10, 5), silent(4)};
+  survey[2].has_leader = true;
+  const std::string before = plan_id(choose_plan(survey, false), survey, "");
+  survey[0] = with_log(1, 10, 5);
+  survey[0].has_leader = true;
+  EXPECT_EQ(plan_id(choose_plan(survey, false), survey, ""), before);
+  survey[3] = with_log(4, 99, 4);
+  EXPECT_NE(plan_id(choose_plan(survey, false), survey, ""), before);
+}
+
 }  // namespace recovery_plan_test
 }  // namespace
 }  // namespace firn::cli

@@ -118,8 +118,12 @@ RecoveryPlan choose_plan(const Survey& survey, bool names_backup, const Surveyed
 }
 
 std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
-  std::set<std::string> facts{fmt::format("plan {} {} {}", static_cast<int>(plan.kind), plan.node, backup)};
+  // A rejoin loses only the stale metadata, so its id stays while other nodes start and catch up.
+  const SurveyedNode* const led = plan.kind == PlanKind::rejoin ? find_led_node(survey) : nullptr;
+  const std::uint64_t source = led == nullptr ? plan.node : led->history;
+  std::set<std::string> facts{fmt::format("plan {} {} {}", static_cast<int>(plan.kind), source, backup)};
   for (const SurveyedNode& node : survey) {
+    if (led != nullptr && !is_stale(node, *led)) continue;
     const std::uint64_t entries = plan.kind == PlanKind::force ? node.log_entries() : 0;
     if (node.responds()) facts.insert(fmt::format("node {} {} {}", node.number, node.history, entries));
   }
