@@ -19,8 +19,8 @@ Task<> FileJournal::record(std::string_view key) {
   co_return Unit{};
 }
 
-Task<> FileJournal::discard_own() {
-  for (const std::string& key : std::exchange(own_keys_, {})) CO_TRY(co_await delete_unpinned({key}, false));
+Task<> FileJournal::discard_own(bool may_be_committed) {
+  for (const std::string& key : std::exchange(own_keys_, {})) CO_TRY(co_await delete_unpinned({key}, may_be_committed));
   co_return Unit{};
 }
 

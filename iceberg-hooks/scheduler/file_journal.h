@@ -21,8 +21,8 @@ class FileJournal {
   FileJournal(SchedulerContext& context, const TableKey& table, metadata::EntryFence fence);
 
   Task<> record(std::string_view key);
-  /// Deletes the files that this object has recorded. The caller knows that no commit will name them.
-  Task<> discard_own();
+  /// Deletes the files that this object has recorded. The caller knows that no later commit will name them.
+  Task<> discard_own(bool may_be_committed);
   /// Under the table's claim, when no share is running: deletes the recorded files and uploads of all nodes that are
   /// neither pinned nor in `named_keys`, and empties the journal. `named_keys` has all that a commit may have named.
   /// If that is unknown, the files of a dropped table stay: it has no pins, and may be brought back.

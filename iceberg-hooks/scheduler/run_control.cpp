@@ -98,6 +98,7 @@ void RunControl::set_progress(std::uint64_t done, std::uint64_t total, std::stri
 }
 
 void RunControl::begin(JobId job) {
+  journal_ = nullptr;  // A compaction that failed may have left its own.
   progress_ = {.job = job};
   cpu_ = {};
 }

@@ -40,8 +40,10 @@ Task<> run_share(SchedulerContext& context, RunControl& control, const Assignmen
   const auto cpu_ms = static_cast<std::uint64_t>(control.cpu() / std::chrono::milliseconds(1));
   if (receipt) changes.push_back(put_record(fence.key, ShareRecord{.receipt = *receipt, .cpu_ms = cpu_ms}));
   const auto released = co_await change_fenced(context.metadata, fence, std::move(changes));
-  // The job may have cleared the journal before the last file was complete.
-  if (!receipt || released.code() == Errc::stale_attempt) CO_TRY(co_await journal.discard_own());
+  // The job may have cleared the journal before the last file was complete. It may also have the receipt, if the
+  // write was repeated after its token had expired.
+  if (!receipt || released.code() == Errc::stale_attempt)
+    CO_TRY(co_await journal.discard_own(static_cast<bool>(receipt)));
   CO_TRY(released);
   co_return Unit{};
 }
