@@ -93,14 +93,29 @@ Result<> forget_newcomers(Context& context, const std::string& key, const std::v
   return {};
 }
 
+/// Whether an earlier map has recorded the set's epoch and dropped the old ones. A forced recovery records an epoch but
+/// drops none. That epoch has no direct predecessor.
+Result<bool> is_history_current(const Context& context, const SetRecord& set, const SetHistory& holders) {
+  TRY_LET(const auto recorded, load<SetHistory>(context.state, Family::config, keys::set_history(set.id, set.epoch)));
+  if (!recorded || recorded->members != holders.members) return false;
+  const std::string previous_key = keys::set_history(set.id, SetEpoch{set.epoch.value - 1});
+  TRY_LET(const auto previous, load<SetHistory>(context.state, Family::config, previous_key));
+  return previous.has_value();
+}
+
 /// Records the set's drives for its epoch, and drops old epochs.
 Result<> remember_epoch(Context& context, const MapRecord& before, const MapRecord& after, const SetRecord& set) {
+  const SetHistory holders = *holders_of(after, set);
+  // Most maps change one set. The scan is slow, because it steps over every unflushed version and tombstone.
+  if (const SetRecord* const old = find(before, set.id); old != nullptr && old->epoch == set.epoch) {
+    TRY_LET(const bool current, is_history_current(context, set, holders));
+    if (current) return {};
+  }
   const std::string prefix = keys::set_history_prefix(set.id);
   std::vector<std::string> kept;
   const auto cursor = context.state.scan(Family::config, prefix, end_of_prefix(prefix));
   for (; cursor->valid(); cursor->next()) kept.emplace_back(cursor->key());
   TRY(cursor->status());
-  const SetHistory holders = *holders_of(after, set);
   const auto taking = newcomers(before, set, holders);
   if (std::ranges::any_of(taking, [](const auto& member) { return member.uuid != Uuid{}; })) {
     for (const std::string& key : kept) TRY(forget_newcomers(context, key, taking));

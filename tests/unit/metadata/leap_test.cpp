@@ -2,6 +2,7 @@
 
 #include "apply/leap.h"
 #include "machine.h"
+#include "rows/keys.h"
 
 /// Two states with a common history. One continues and is lost, and the other applies an epoch bump.
 namespace firn::metadata {
@@ -116,6 +117,31 @@ TEST_F(Leap, TellsOfTheMapItChangesAndDecidesByItAtOnce) {
   put.key = "newer than any";
   put.body = extent_body({lease, 2}, 1'000, outcome->map->sets.at(0).epoch.value + 1);
   EXPECT_EQ(survivor_.apply(put).code(), Errc::stale_epoch);
+}
+
+TEST_F(Leap, LeavesTheOldestEpochForTheNextMapToDrop) {
+  for (std::uint32_t epoch = 2; epoch <= 16; ++epoch) {
+    ASSERT_TRUE(survivor_.apply(PutClusterMap{six_drives(epoch, epoch)}));
+  }
+  leap();
+  const std::string oldest = keys::set_history(SetId{1}, SetEpoch{1});
+  ASSERT_TRUE(survivor_.state.rows(Family::config).contains(oldest));
+  MapRecord map = query::cluster_map(survivor_.state).value();
+  ++map.version;
+  ASSERT_TRUE(survivor_.apply(PutClusterMap{map}));
+  EXPECT_FALSE(survivor_.state.rows(Family::config).contains(oldest));
+}
+
+TEST(EpochHistory, IsNotRewrittenForAnUnchangedSet) {
+  Machine machine;
+  for (const std::uint32_t epoch : {1U, 2U}) ASSERT_TRUE(machine.apply(PutClusterMap{six_drives(epoch, epoch)}));
+  Applier applier = Applier::open(machine.state).value();
+  Transaction changes(machine.state);
+  const std::string entry = encode_command({.shard_epoch = 1, .operation = PutClusterMap{six_drives(3, 2)}});
+  ASSERT_TRUE(applier.apply(applier.progress().applied_index + 1, entry, changes));
+  const auto& written = changes.changes()[static_cast<std::size_t>(Family::config)];
+  EXPECT_TRUE(written.contains(keys::cluster_map()));
+  EXPECT_FALSE(written.contains(keys::set_history(SetId{1}, SetEpoch{2})));
 }
 
 TEST_F(Leap, StopsApplyWhenItsEntryMakesNoSense) {
