@@ -93,11 +93,16 @@ Result<> forget_newcomers(Context& context, const std::string& key, const std::v
   return {};
 }
 
+Result<bool> is_epoch_recorded(const Context& context, const SetRecord& set, const SetHistory& holders) {
+  TRY_LET(const auto recorded, load<SetHistory>(context.state, Family::config, keys::set_history(set.id, set.epoch)));
+  return recorded && recorded->members == holders.members;
+}
+
 /// Whether an earlier map has recorded the set's epoch and dropped the old ones. A forced recovery records an epoch but
 /// drops none. That epoch has no direct predecessor.
 Result<bool> is_history_current(const Context& context, const SetRecord& set, const SetHistory& holders) {
-  TRY_LET(const auto recorded, load<SetHistory>(context.state, Family::config, keys::set_history(set.id, set.epoch)));
-  if (!recorded || recorded->members != holders.members) return false;
+  TRY_LET(const bool recorded, is_epoch_recorded(context, set, holders));
+  if (!recorded) return false;
   const std::string previous_key = keys::set_history(set.id, SetEpoch{set.epoch.value - 1});
   TRY_LET(const auto previous, load<SetHistory>(context.state, Family::config, previous_key));
   return previous.has_value();
@@ -121,7 +126,8 @@ Result<> remember_epoch(Context& context, const MapRecord& before, const MapReco
     for (const std::string& key : kept) TRY(forget_newcomers(context, key, taking));
   }
   const std::string key = keys::set_history(set.id, set.epoch);
-  store(context.state, Family::config, key, holders);
+  TRY_LET(const bool recorded, is_epoch_recorded(context, set, holders));
+  if (!recorded) store(context.state, Family::config, key, holders);
   if (kept.empty() || kept.back() != key) kept.push_back(key);
   for (std::size_t i = 0; i + kEpochsKept < kept.size(); ++i) context.state.erase(Family::config, kept[i]);
   return {};

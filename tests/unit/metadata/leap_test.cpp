@@ -134,14 +134,19 @@ TEST_F(Leap, LeavesTheOldestEpochForTheNextMapToDrop) {
 
 TEST(EpochHistory, IsNotRewrittenForAnUnchangedSet) {
   Machine machine;
-  for (const std::uint32_t epoch : {1U, 2U}) ASSERT_TRUE(machine.apply(PutClusterMap{six_drives(epoch, epoch)}));
-  Applier applier = Applier::open(machine.state).value();
-  Transaction changes(machine.state);
-  const std::string entry = encode_command({.shard_epoch = 1, .operation = PutClusterMap{six_drives(3, 2)}});
-  ASSERT_TRUE(applier.apply(applier.progress().applied_index + 1, entry, changes));
-  const auto& written = changes.changes()[static_cast<std::size_t>(Family::config)];
-  EXPECT_TRUE(written.contains(keys::cluster_map()));
-  EXPECT_FALSE(written.contains(keys::set_history(SetId{1}, SetEpoch{2})));
+  std::uint32_t version = 0;
+  // The first epoch, one with a predecessor, and one after a gap, as a forced recovery leaves it.
+  for (const std::uint32_t epoch : {1U, 2U, 100U}) {
+    ASSERT_TRUE(machine.apply(PutClusterMap{six_drives(++version, epoch)}));
+    Applier applier = Applier::open(machine.state).value();
+    Transaction changes(machine.state);
+    const PutClusterMap put{six_drives(version + 1, epoch)};
+    const std::string entry = encode_command({.shard_epoch = 1, .operation = put});
+    ASSERT_TRUE(applier.apply(applier.progress().applied_index + 1, entry, changes));
+    const auto& written = changes.changes()[static_cast<std::size_t>(Family::config)];
+    EXPECT_TRUE(written.contains(keys::cluster_map())) << epoch;
+    EXPECT_FALSE(written.contains(keys::set_history(SetId{1}, SetEpoch{epoch}))) << epoch;
+  }
 }
 
 TEST_F(Leap, StopsApplyWhenItsEntryMakesNoSense) {
