@@ -91,3 +91,15 @@ def test_a_verdict_holds_in_another_checkout_until_a_header_changes(checkout, tm
     assert "checking 0 sources" in other.tidy()
     other.commit({"used.h": FINDING})
     assert other.files_with_findings("--commits", 1) == {"used.h"}
+
+
+@pytest.mark.parametrize("faulty", ["a.cpp", "b.cpp", "c.cpp"])
+def test_a_finding_is_reported_in_any_source_of_a_batch(checkout, faulty):
+    checkout.commit({f"{name}.cpp": f"int {name};\n" for name in "abc"} | {faulty: FINDING})
+    assert checkout.files_with_findings() == {faulty}
+    assert "checking 1 sources" in checkout.tidy()
+
+
+def test_sources_that_only_compile_apart_pass(checkout):
+    checkout.commit({"a.cpp": "static int same = 1;\n", "b.cpp": "static long same = 2;\n"})
+    assert " 0 faults" in checkout.tidy()

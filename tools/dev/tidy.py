@@ -31,6 +31,7 @@ CLANG_TIDY = pathlib.Path(clang_tidy.__file__).parent / "data/bin/clang-tidy"
 CLANG_FORMAT = pathlib.Path(clang_format.__file__).parent / "data/bin/clang-format"
 # clang-tidy is newer than the compiler. A warning that only it has is an error only if .clang-tidy names it.
 TIDY_FLAGS = ["--quiet", "--extra-arg=-Wno-error"]
+BATCH_SOURCES_MAX = 25
 REQUIREMENTS = ROOT / "tools/dev/requirements.txt"
 SOURCE_LINES_MAX, HEADER_LINES_MAX, FUNCTION_LINES_MAX = 500, 300, 60  # C++ functions: .clang-tidy has the limits.
 
@@ -158,14 +159,27 @@ class Source:
             return False
         return True
 
-    def tidy(self):
-        """The findings of clang-tidy, or None."""
-        run = subprocess.run([CLANG_TIDY, "-p", BUILD, *TIDY_FLAGS, self.path], capture_output=True, text=True)
-        lines = [line for line in (run.stdout + run.stderr).split("\n") if re.search(r"\b(error|warning): ", line)]
-        if run.returncode == 0:
-            self.verdict.touch()
-            return None
-        return "\n".join(lines) or f"{self.path}: {run.stderr.strip()[-2000:]}"
+
+def tidy(batch):
+    """The findings of clang-tidy. It reads the sources as one, because most of its time goes into their headers."""
+    others = [f"--extra-arg={word}" for source in batch[1:] for word in ("-include", source.path)]
+    run = subprocess.run([CLANG_TIDY, "-p", BUILD, *TIDY_FLAGS, *others, batch[0].path], capture_output=True, text=True)
+    if run.returncode == 0:
+        for source in batch:
+            source.verdict.touch()
+        return []
+    if len(batch) > 1:  # Not all sources compile together, so only the findings of a single one count.
+        return tidy(batch[:len(batch) // 2]) + tidy(batch[len(batch) // 2:])
+    lines = [line for line in (run.stdout + run.stderr).split("\n") if re.search(r"\b(error|warning): ", line)]
+    return ["\n".join(lines) or f"{batch[0].path}: {run.stderr.strip()[-2000:]}"]
+
+
+def batches(sources, size):
+    """Lists of at most `size` sources that have the same compiler flags."""
+    groups = {}
+    for source in sources:
+        groups.setdefault(re.sub(r" -[oc] \S+", "", source.command), []).append(source)
+    return [group[first:first + size] for group in groups.values() for first in range(0, len(group), size)]
 
 
 def sources_for(paths, sources, chosen):
@@ -206,8 +220,10 @@ def tidy_faults(paths, arguments):
         chosen, left = recent_sources(sources, arguments.commits, arguments.modified_max)
     unchecked = [source for source in chosen if not source.has_passed()]
     print(f"clang-tidy: checking {len(unchecked)} sources; {left} modified sources are left to ./dev test full", flush=True)
+    # Recent sources are read alone, which also finds a missing #include.
+    size = 1 if arguments.commits else BATCH_SOURCES_MAX
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        return [fault for fault in pool.map(Source.tidy, unchecked) if fault]
+        return [fault for faults in pool.map(tidy, batches(unchecked, size)) for fault in faults]
 
 
 def main():
