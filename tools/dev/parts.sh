@@ -104,8 +104,8 @@ part_simulation() {
 }
 
 part_bench-harness() { build_units ${brief:+base_tests} && run_unit_tests "$unit_preset" -L slow; }
-part_sources-alone() { check build_preset dev "$(amount all firn_erasure)" "$(amount firn_layers erasure_links)"; }
-part_headers-alone() { check build_preset dev "$(amount all firn_erasure)_verify_interface_header_sets"; }
+part_sources-alone() { check build_preset alone "$(amount all firn_erasure)" "$(amount firn_layers erasure_links)"; }
+part_headers-alone() { check build_preset alone "$(amount all firn_erasure)_verify_interface_header_sets"; }
 part_lint() { check cmd_tidy ${brief:+--commits 1}; }
 
 sanitizer_part() {
