@@ -87,10 +87,13 @@ def test_a_reinstallation_with_tls_finds_its_data_and_secrets(release, tmp_path)
     release.uninstall()
     certificate, key = tmp_path / "tls.crt", tmp_path / "tls.key"
     openssl("req", "-x509", *KEY, "-days", "2", "-subj", "/CN=firn", "-keyout", key, "-out", certificate, "-addext",
-            "subjectAltName=DNS:firn.default.svc.cluster.local,IP:127.0.0.1")
+            "subjectAltName=DNS:firn.default.svc.cluster.local,DNS:*.firn-nodes.default.svc.cluster.local,IP:127.0.0.1")
     release.kubectl("create", "secret", "generic", "tls", f"--from-file={certificate}", f"--from-file={key}",
                     f"--from-file=ca.crt={certificate}")
     release.apply("tls.enabled=true,tls.certSecret=tls")
+    if release.mode == "distributed":
+        release.kubectl("wait", "--for=jsonpath={.status.phase}=Succeeded", "pod", "-l",
+                        "app.kubernetes.io/name=firn-init", "--timeout=120s")
     assert release.secrets() == secrets
     read = release.kubectl("exec", "firn-0", "--", "curl", "-sS", "--cacert", "/etc/firn/tls/ca.crt", "--aws-sigv4",
                            "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "--user",
