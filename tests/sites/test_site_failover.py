@@ -31,8 +31,10 @@ class Racers:
     def race(self, site, bucket, name):
         s3, number = site.server.client(), 0
         while not self.stopping.is_set():
-            key, body = f"log/{number:08}", f"{name}/{number}".encode()
             try:
+                if number is None:  # The first entry was taken. A restarting site may reject this listing too.
+                    number = len(keys_of(s3, bucket))
+                key, body = f"log/{number:08}", f"{name}/{number}".encode()
                 s3.put_object(Bucket=bucket, Key=key, Body=body, IfNoneMatch="*")
                 self.won.append((site.name, bucket, key, body))
                 number += 1
@@ -40,8 +42,7 @@ class Racers:
                 status = rejected.response["ResponseMetadata"]["HTTPStatusCode"]
                 assert status in (403, 409, 412, 503), rejected
                 if status == 412:
-                    with contextlib.suppress(BotoCoreError):  # The site may have been killed since.
-                        number = len(keys_of(s3, bucket)) if number == 0 else number + 1
+                    number = None if number == 0 else number + 1
                 else:
                     time.sleep(0.01)
             except BotoCoreError:
