@@ -42,11 +42,9 @@ COMMANDS = {
     "firn ldap check": [
         "idp ldap add it server_addr=a", "idp ldap update it server_addr=a", "idp ldap rm it", "idp ldap ls it",
         "idp ldap info it", "idp ldap enable it", "idp ldap disable it"],
-    "firn support-bundle": [
-        f"support {words} --airgap" for words in (
-            "diag it", "perf it", "inspect it/BUCKET/key", "profile it", "callhome status it", "top api it",
-            "top drive it", "top locks it", "top net it", "top rpc it")],
 }
+SUPPORT = ["diag it", "perf it", "inspect it/BUCKET/key", "profile it", "callhome status it", "top api it",
+           "top drive it", "top locks it", "top net it", "top rpc it"]
 # mc closes these responses before it reads the message.
 UNREAD = ["admin scanner trace it", "admin scanner status it", "admin cluster iam export it",
           "admin cluster bucket export it"]
@@ -72,6 +70,12 @@ def test_the_error_names_the_command_to_use(mc, server, name, words, advice):
     output = done.stdout + done.stderr
     assert advice in output and "panic" not in output, done
     assert done.returncode != 0, done
+
+
+@pytest.mark.parametrize("words", SUPPORT)
+def test_a_support_command_stops_at_the_missing_registration(mc, name, words):
+    done = mc.run(f"support {words.replace('BUCKET', name)} --airgap")
+    assert done.returncode != 0 and "register the cluster first" in done.stderr, done
 
 
 @pytest.mark.parametrize("words", UNREAD)
