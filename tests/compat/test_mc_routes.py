@@ -348,8 +348,7 @@ def test_a_resync_needs_its_own_right(admin, remote):
 @pytest.mark.parametrize(("path", "command"), [
     ("admin/v3/heal/", "firn scrub"), ("admin/v3/healthinfo", "firn support-bundle"), ("kms/v1/key/list", "firn kms"),
     ("admin/v4/site-replication/remove", "firn site remove"), ("admin/v3/help-config-kv", "firnd --help"),
-    *((f"admin/v3/{path}", "firn support-bundle")
-      for path in ("healthinfo", "speedtest", "inspect-data", "profile", "top/locks")),
+    *((f"admin/v3/{path}", "firn support-bundle") for path in ("speedtest", "inspect-data", "profile", "top/locks")),
     ("admin/v3/start-job", "firn import"), ("admin/v3/unknown", "firn --help")])
 def test_a_route_that_is_not_served_names_the_command(admin, path, command):
     response = signed_request(admin.caller, "GET", f"/minio/{path}")
