@@ -40,7 +40,7 @@ class Racers:
                 number += 1
             except ClientError as rejected:
                 status = rejected.response["ResponseMetadata"]["HTTPStatusCode"]
-                assert status in (403, 409, 412, 503), rejected
+                assert status in ((403, 409, 412, 503) if rejected.operation_name == "PutObject" else (503,)), rejected
                 if status == 412:
                     number = None if number == 0 else number + 1
                 else:
