@@ -146,6 +146,14 @@ def _(exchange, fact):
         or (statuses(exchange) == (206, 200) and exchange.firn["content-length"] == "0"))
 
 
+@listed("A part keeps its number")
+def _(exchange, fact):
+    request = exchange.request
+    skipped_first = any(each.request.operation == "CompleteMultipartUpload" and keys(each.request) == keys(request)
+                        and b"<PartNumber>1<" not in each.request.body for each in exchange.earlier)
+    return statuses(exchange) == (206, 416) and request.query.get("partNumber") == "1" and skipped_first
+
+
 @listed("A key is never a path")
 def _(exchange, fact):
     request = exchange.request
