@@ -4,7 +4,8 @@
   bench/instructions.py BEFORE AFTER
 
 Counts hardly depend on the machine's load, so they show differences that are too small for CPU time. The kernel's work
-is not counted. Needs valgrind and Go.
+is not counted. Batch sizes and RocksDB's random skip lists change a write's count by up to 4 %, so name each build
+several times to see the spread. Needs valgrind and Go.
 """
 
 import argparse
@@ -24,6 +25,10 @@ OBJECTS = 2000
 IDLE_S = 10
 START_S = 300
 Options = dict[str, str | int]
+MIB = 1 << 20
+MIDDLE: Options = {"prefix": "64k/", "size": 64 << 10, "count": 800, "objects": 800}
+MEGA: Options = {"prefix": "1m/", "size": MIB, "count": 96, "objects": 96, "conc": 1}
+LARGE: Options = {"prefix": "64m/", "size": 64 * MIB, "count": 2, "objects": 2, "conc": 1}
 # In this order: later rows read and delete what earlier ones wrote.
 ROWS: dict[str, Options] = {
     "put-4k": {"op": "put", "count": OBJECTS},
@@ -33,6 +38,18 @@ ROWS: dict[str, Options] = {
     "list-flat": {"op": "list", "count": 10, "conc": 1},
     "delete": {"op": "delete", "count": OBJECTS // 2, "order": "each"},
     "delete-batch": {"op": "delete-batch", "count": 1, "conc": 1, "base": OBJECTS // 2, "objects": OBJECTS // 2},
+    "put-64k": {**MIDDLE, "op": "put"},
+    "get-64k": {**MIDDLE, "op": "get", "order": "each"},
+    "put-1m": {**MEGA, "op": "put"},
+    "get-1m": {**MEGA, "op": "get", "order": "each"},
+    **{f"put-1m-{checksum}": {**MEGA, "op": "put", "prefix": f"{checksum}/", "payload": checksum}
+       for checksum in ("sha256", "crc32", "crc64nvme")},
+    "put-64m": {**LARGE, "op": "put"},
+    "multipart-crc": {**LARGE, "op": "multipart", "prefix": "parts/", "part": 16 * MIB, "payload": "crc32-trailer"},
+    "get-64m": {**LARGE, "op": "get", "order": "each"},
+    "range-64k": {**LARGE, "op": "range", "order": "each", "range": 64 << 10, "count": 1024},
+    "range-1m": {**LARGE, "op": "range", "order": "each", "range": MIB, "count": 128, "prefix": "parts/"},
+    "copy-64m": {**LARGE, "op": "copy", "count": 200, "copy-prefix": "copies/"},
 }
 
 
@@ -99,10 +116,13 @@ def measure(binary: pathlib.Path, load: generator.Generator, folder: pathlib.Pat
         drives = [pathlib.Path(data, f"d{i}") for i in range(6)]
         for drive in drives:
             drive.mkdir()
+        # Valgrind 3.19 cannot read the DWARF 5 that clang writes.
+        subprocess.run(["strip", "--strip-debug", "-o", f"{data}/firnd", binary], check=True)
         command = ["valgrind", "--tool=callgrind", "--instr-atstart=no", f"--callgrind-out-file={folder}/callgrind",
-                   str(binary), "--listen", server.address, "--io-backend", "threads", "--io-threads", "1",
+                   f"{data}/firnd", "--listen", server.address, "--io-backend", "threads", "--io-threads", "1",
                    "--drives", *map(str, drives)]
-        environment = {**os.environ, "FIRN_ROOT_USER": server.access, "FIRN_ROOT_PASSWORD": server.secret}
+        environment = {**os.environ, "FIRN_ROOT_USER": server.access, "FIRN_ROOT_PASSWORD": server.secret,
+                       "LD_LIBRARY_PATH": str(binary.resolve().parents[1] / "lib/firn")}
         with subprocess.Popen(command, env=environment, stdout=log, stderr=log) as process:
             try:
                 await_start(process, load, server)
