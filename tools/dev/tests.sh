@@ -120,7 +120,7 @@ test_default() {
   prepare_tools
   require "layout, format, ruff, mypy, shellcheck" quick_checks
   build_for_python_tests
-  # clang-tidy takes half an hour for all sources; `./dev test full` does that.
+  # clang-tidy takes 20 CPU minutes for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
   phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" --extra-workers-after $checks \
