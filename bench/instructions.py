@@ -4,7 +4,7 @@
   bench/instructions.py BEFORE AFTER
 
 Counts hardly depend on the machine's load, so they show differences that are too small for CPU time. The kernel's work
-is not counted. Batch sizes and RocksDB's random skip lists change a write's count by up to 4 %, so name each build
+is not counted. Batch sizes and RocksDB's random skip lists change a write's count by up to 6 %, so name each build
 several times to see the spread. Needs valgrind and Go.
 """
 
