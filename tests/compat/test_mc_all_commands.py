@@ -284,7 +284,7 @@ def below(prefix, words):
 
 ERRORS = {
     "NotImplemented": [
-        "sql", "replicate add: defaults", "license info",
+        "sql", "replicate add: defaults",
         *below("admin", "user sts info, update, heal, logs, cluster bucket import, replicate update, replicate remove"),
         *below("admin service", "restart, unfreeze"),
         *below("admin config", "set, reset, restore, export, import"),
@@ -294,9 +294,7 @@ ERRORS = {
         *below("batch", "generate, start, list, status, describe, cancel"),
         *below("idp openid", "add, update, list, info, enable, disable, remove, accesskey list"),
         *below("idp ldap", "add, update, list, info, enable, disable, remove, accesskey list, accesskey create"),
-        *below("idp ldap policy", "attach, detach, entities"),
-        *below("support", "callhome, inspect, diag, perf, profile, top api, top drive, top locks, top net, top rpc"),
-        *below("support proxy", "set, remove, show")],
+        *below("idp ldap policy", "attach, detach, entities")],
     # mc closes these responses before it reads the code.
     "501 Not Implemented": below("admin",
                                  "scanner status, scanner trace, cluster iam export, cluster bucket export"),
