@@ -19,14 +19,14 @@ import tempfile
 import time
 
 from lib import generator
+from lib.workloads import KIB, MIB
 
 BUCKET = "plain"
 OBJECTS = 2000
 IDLE_S = 10
 START_S = 300
 Options = dict[str, str | int]
-MIB = 1 << 20
-MIDDLE: Options = {"prefix": "64k/", "size": 64 << 10, "count": 800, "objects": 800}
+MIDDLE: Options = {"prefix": "64k/", "size": 64 * KIB, "count": 800, "objects": 800}
 MEGA: Options = {"prefix": "1m/", "size": MIB, "count": 96, "objects": 96, "conc": 1}
 LARGE: Options = {"prefix": "64m/", "size": 64 * MIB, "count": 2, "objects": 2, "conc": 1}
 # In this order: later rows read and delete what earlier ones wrote.
@@ -47,7 +47,7 @@ ROWS: dict[str, Options] = {
     "put-64m": {**LARGE, "op": "put"},
     "multipart-crc": {**LARGE, "op": "multipart", "prefix": "parts/", "part": 16 * MIB, "payload": "crc32-trailer"},
     "get-64m": {**LARGE, "op": "get", "order": "each"},
-    "range-64k": {**LARGE, "op": "range", "order": "each", "range": 64 << 10, "count": 1024},
+    "range-64k": {**LARGE, "op": "range", "order": "each", "range": 64 * KIB, "count": 1024},
     "range-1m": {**LARGE, "op": "range", "order": "each", "range": MIB, "count": 128, "prefix": "parts/"},
     "copy-64m": {**LARGE, "op": "copy", "count": 200, "copy-prefix": "copies/"},
 }
