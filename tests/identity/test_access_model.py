@@ -65,7 +65,8 @@ class Trial:
         denied = f"lake/{self.denied.get(by)}"
         lacks = by in self.denied and (covers(target, denied) or covers(denied, target))
         may = target.startswith("lake") and "share" in self.granted(by, lambda each: covers(each, target))
-        may = may and (revokes or not (lacks or by == holder))
+        outlasts = by == holder or (holder == GROUP and level == "admin" and by in self.members)
+        may = may and (revokes or not (lacks or outlasts))
         grantee = {"group" if holder == GROUP else "user": holder}
         assert grant(rng.choice(self.keys[by]), level, target, **grantee) == (200 if may else 403), (by, level, target)
         assert may or grant(self.server, level, target, **grantee) == 200
