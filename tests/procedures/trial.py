@@ -105,11 +105,20 @@ class Trial:
                 store.server.wire().delete(f"/{upload['bucket']}/{upload['key']}",
                                            query={"uploadId": upload["upload_id"]})
         if problem["code"] == "objects_unreadable":
-            wire, names = store.server.wire(), store.unreadable_objects()
-            for bucket in checks.patiently(lambda: checks.returned_buckets(wire)):
-                for row in checks.patiently(lambda bucket=bucket: list_versions(wire, bucket)):
-                    if row.is_among(bucket, names):
-                        expect(wire.delete(f"/{bucket}/{row.key}", query={"versionId": row.version_id}))
+            names = store.unreadable_objects()
+            self.delete_returned(store, lambda bucket, row: row.is_among(bucket, names))
+        if problem["code"] == "tier_damaged":
+            wire = store.server.wire()
+            self.delete_returned(store, lambda bucket, row: row.is_tiered and checks.read_failure(wire, bucket, row))
+
+    def delete_returned(self, store, is_unreadable):
+        """After a restore, a resync can set aside versions that were deleted since the backup, and have no data."""
+        wire = store.server.wire()
+        for bucket in checks.patiently(lambda: checks.returned_buckets(wire)):
+            for row in checks.patiently(lambda bucket=bucket: list_versions(wire, bucket)):
+                if is_unreadable(bucket, row):
+                    self.note(f"  delete {bucket}/{row.key} at {store.name}")
+                    expect(wire.delete(f"/{bucket}/{row.key}", query={"versionId": row.version_id}))
 
     def await_health(self, store):
         """Ends the outages that the site can see, and returns as soon as one node's health list is empty."""
