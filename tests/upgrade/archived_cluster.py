@@ -4,6 +4,7 @@ import pytest
 
 from harness.cluster import METADATA_OFFSET, SHARD_OFFSET, Cluster, Places
 from harness.encryption import master_keys
+from harness.firn import Firn
 from upgrade.contents_0_3_0 import AUDIT
 from upgrade.site_set import for_one_test, reserve_ports
 
@@ -18,9 +19,9 @@ ENVIRONMENT = {"FIRN_AUDIT_RETENTION": "0", "FIRN_PACK_AFTER": "0", "FIRN_TABLE_
 class ArchivedCluster:
     """Nothing runs until `start`."""
 
-    def __init__(self, root):
+    def __init__(self, root, flags=FLAGS):
         self.root, self.lock = root, reserve_ports("archived-cluster", PORTS)
-        self.cluster = Cluster(root, NODES, flags=FLAGS)
+        self.cluster = Cluster(root, NODES, flags=flags)
         self.cluster.places = Places(NODES, first=FIRST_PORT)
         self.cluster.nodes = [self.cluster.make_node(node.number, self.cluster.places) for node in self.cluster.nodes]
         self.servers = self.cluster.nodes
@@ -37,6 +38,9 @@ class ArchivedCluster:
             node.binary = binary
         for node in self.servers[:nodes]:
             node.launch()
+        self.await_ready(nodes)
+
+    def await_ready(self, nodes):
         for node in self.servers[:nodes]:
             node.await_ready()
         self.await_drives()
@@ -49,6 +53,26 @@ class ArchivedCluster:
     def close(self):
         self.cluster.close()
         self.lock.close()
+
+
+class NumberedCluster(ArchivedCluster):
+    """The cluster assigns the node numbers, as on Kubernetes."""
+
+    def __init__(self, root, is_new=False):
+        super().__init__(root, ["--membership", "cluster"])
+        self.is_new = is_new
+
+    def await_ready(self, nodes):
+        if self.is_new:
+            self.cluster.wait_until(lambda: "run `firn init`" in self.servers[0].log_text(), 60)
+            Firn(self.servers[0]).text("init")
+        super().await_ready(nodes)
+
+    def reverse_list(self):
+        """From the next start on, nodes 1 and 3 have each other's position in --nodes."""
+        for node in self.servers:
+            at = node.flags.index("--nodes") + 1
+            node.flags[at:at + 1] = [each.endpoint for each in reversed(self.servers)]
 
 
 @pytest.fixture

@@ -155,9 +155,9 @@ def check_system_table_rights(node, ids):
         table_of("auditor", journal_of(HOMES))
 
 
-def check_contents(node, ids):
+def check_contents(node, ids, at_level=3):
     """Must precede all new uploads."""
-    assert level(node) == 3
+    assert level(node) == at_level
     level_2.check_listings(node.client(), ids, contents.BUCKETS, contents.VERSIONS)
     check_objects(node, ids)
     check_audit_table(node, ids, check_journals(node, ids))
@@ -193,7 +193,7 @@ def check_healthy(node):
         assert found["problems"] == 0, found
 
 
-def check_cluster(store, ids, binary):
+def check_cluster(store, ids, binary, at_level=3):
     """First without node 3, as the drives were left. Then the 3+3 objects spread to it, and survive without node 1."""
     cluster, (first, second, third) = store.cluster, store.servers
     store.start(binary, nodes=2)
@@ -202,7 +202,7 @@ def check_cluster(store, ids, binary):
                  if size > contents.MD5_BYTES_MAX)
     cluster.wait_until(lambda: first.status()["growth"]["bytes_in_narrow_sets"] >= narrow, 60)
     Firn(first).json("deletion", "resume")  # Unpacked drives are a copy.
-    check_contents(first, ids)
+    check_contents(first, ids, at_level)
     continue_writing(second, ids)
 
     third.start()
