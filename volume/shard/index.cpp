@@ -212,12 +212,18 @@ rocksdb::Options make_options(const Index::Options& options) {
   return made;
 }
 
+/// RocksDB keeps only the text of a cause, both for a stalled write and for an OPTIONS file that it could not write.
+bool is_out_of_space(const rocksdb::Status& status) {
+  return (status.IsIOError() || status.IsIncomplete()) &&
+         status.ToString().find(rocksdb::Status::NoSpace().ToString()) != std::string::npos;
+}
+
 Error failure(const rocksdb::Status& status, const char* what) {
   Errc code = Errc::io_error;
   if (status.IsCorruption() || status.IsInvalidArgument() || status.IsNotSupported()) code = Errc::corrupt;
   if (status.IsNotFound()) code = Errc::not_found;
   // RocksDB never resumes after a fatal error.
-  if (status.IsNoSpace() && status.severity() < rocksdb::Status::kFatalError) code = Errc::drive_full;
+  if (is_out_of_space(status) && status.severity() < rocksdb::Status::kFatalError) code = Errc::drive_full;
   return error(code, std::string("drive index: ") + what + ": " + status.ToString());
 }
 
@@ -350,9 +356,6 @@ Result<bool> Index::write_at_once(IndexBatch& batch) {
 
 Result<> Index::write_blocking(IndexBatch& batch) {
   const rocksdb::Status status = db_->Write(write_options(false), batch.batch_.get());
-  // Writes are stalled by compactions that ran out of space. RocksDB reports that only in the message.
-  const bool full = status.IsIncomplete() && status.ToString().find("No space") != std::string::npos;
-  if (full) return error(Errc::drive_full, "drive index: write: " + status.ToString());
   if (!status.ok()) return noted<Unit>(failure(status, "write"));
   return {};
 }

@@ -119,17 +119,18 @@ TEST(Index, IsNotWrittenAnewForAFewRemovals) {
   EXPECT_LT(environment.written_bytes - before, kFlushes * kIndexBytes / 10) << "of " << kIndexBytes;
 }
 
-/// In memory. Has no space for its first table.
+/// In memory. Has no space for the first file with `part` in its name.
 class BrieflyFullFiles final : public rocksdb::FileSystemWrapper {
  public:
-  BrieflyFullFiles()
-      : FileSystemWrapper(std::unique_ptr<rocksdb::Env>(rocksdb::NewMemEnv(rocksdb::Env::Default()))->GetFileSystem()) {
-  }
+  explicit BrieflyFullFiles(std::string part)
+      : FileSystemWrapper(std::unique_ptr<rocksdb::Env>(rocksdb::NewMemEnv(rocksdb::Env::Default()))->GetFileSystem()),
+        part_(std::move(part)) {}
+  bool has_failed() const { return !is_full_; }
   const char* Name() const override { return "firn.briefly_full_files"; }
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* file,
                                     rocksdb::IODebugContext* context) override {
-    if (name.ends_with(".sst") && is_full_.exchange(false)) return rocksdb::IOStatus::NoSpace();
+    if (name.find(part_) != std::string::npos && is_full_.exchange(false)) return rocksdb::IOStatus::NoSpace();
     return target()->NewWritableFile(name, options, file, context);
   }
   rocksdb::IOStatus GetFreeSpace(const std::string&, const rocksdb::IOOptions&, std::uint64_t* bytes,
@@ -139,8 +140,24 @@ class BrieflyFullFiles final : public rocksdb::FileSystemWrapper {
   }
 
  private:
+  const std::string part_;
   std::atomic<bool> is_full_{true};
 };
+
+TEST(Index, ReportsAFullDriveForEachFileThatOpeningWrites) {
+  for (const char* file : {"MANIFEST", "OPTIONS", ".log", ".dbtmp"}) {
+    SCOPED_TRACE(file);
+    const auto files = std::make_shared<BrieflyFullFiles>(file);
+    const auto environment = rocksdb::NewCompositeEnv(files);
+    const Index::Options options{.directory = "/index", .env = environment.get()};
+    // RocksDB before 8.8 opens without an OPTIONS file.
+    if (const auto index = Index::open(options); !index) {
+      EXPECT_EQ(index.code(), Errc::drive_full) << index.error().detail;
+    }
+    EXPECT_TRUE(files->has_failed());
+    EXPECT_TRUE(Index::open(options));
+  }
+}
 
 /// Delays the recovery thread after it has declared the recovery finished.
 struct SlowRecoveryEnd final : rocksdb::EventListener {
@@ -155,7 +172,7 @@ struct SlowRecoveryEnd final : rocksdb::EventListener {
 };
 
 TEST(Index, ClosesWhileItRecoversFromAFullDrive) {
-  const auto environment = rocksdb::NewCompositeEnv(std::make_shared<BrieflyFullFiles>());
+  const auto environment = rocksdb::NewCompositeEnv(std::make_shared<BrieflyFullFiles>(".sst"));
   const auto recovery = std::make_shared<SlowRecoveryEnd>();
   auto index = *Index::open({.directory = "/index", .env = environment.get(), .listener = recovery});
   IndexBatch batch;
