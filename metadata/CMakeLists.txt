@@ -287,6 +287,8 @@ firn_library(metadata
     server/state_snapshot.h
     server/stopped_log.h
     server/unreadable.cpp
+    store/commit_gate.cpp
+    store/commit_gate.h
     store/mirror_file.cpp
     store/mirror_file_system.cpp
     store/mirror_file_system.h

@@ -77,8 +77,7 @@ Result<> compact_family(RocksStore& store, Family family, double blob_share, con
   range.blob_garbage_collection_policy = blob_share > 0 ? Policy::kForce : Policy::kDisable;
   range.blob_garbage_collection_age_cutoff = blob_share;
   range.canceled = options.cancelled;
-  const rocksdb::Status status = store.db().CompactRange(range, store.handle(family), nullptr, nullptr);
-  return status.ok() || status.IsManualCompactionPaused() ? Result<>() : rocks_error(status, "compaction");
+  return store.compact(family, range);
 }
 
 Result<> collect_blob_garbage(RocksStore& store, const ReclaimOptions& options) {
@@ -103,9 +102,10 @@ Result<> collect_blob_garbage(RocksStore& store, const ReclaimOptions& options) 
 
 Result<> fit_background_jobs(RocksStore& store, bool has_room) {
   const int jobs = has_room ? store.options().background_jobs : RocksStore::Options().background_jobs;
-  if (store.db().GetDBOptions().max_background_jobs == jobs) return {};
+  const int compactions = jobs - 1;  // One job is for flushes.
+  if (store.db().GetDBOptions().max_background_compactions == compactions) return {};
   const rocksdb::Status status = store.db().SetDBOptions(
-      {{"max_background_jobs", std::to_string(jobs)}, {"max_subcompactions", std::to_string(jobs / 2)}});
+      {{"max_background_compactions", std::to_string(compactions)}, {"max_subcompactions", std::to_string(jobs / 2)}});
   return status.ok() ? Result<>() : rocks_error(status, "background jobs");
 }
 

@@ -111,7 +111,8 @@ rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   db.db_write_buffer_size = options.memtable_bytes;
   db.write_dbid_to_manifest = false;  // The default until RocksDB 9.7.
   db.max_open_files = kOpenFilesMax;
-  db.max_background_jobs = 2;
+  db.max_background_flushes = 1;  // RocksDB 7.8 has bugs in parallel flushes (docs/rocksdb.md).
+  db.max_background_compactions = 1;
   db.max_manifest_file_size = kManifestBytesMax;
   db.compaction_readahead_size = kCompactionReadBytes;
   db.file_checksum_gen_factory = std::make_shared<Xxh3GeneratorFactory>();

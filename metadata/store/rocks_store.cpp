@@ -38,6 +38,12 @@ std::size_t write_batch_capacity(const Transaction& transaction) {
   return bytes;
 }
 
+rocksdb::WriteOptions unlogged_write() {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  return options;
+}
+
 }  // namespace
 
 Error rocks_error(const rocksdb::Status& status, std::string_view doing) {
@@ -108,6 +114,7 @@ Result<> RocksStore::open() {
   }
   listener_ = std::make_shared<Listener>(events_);
   db_options.listeners.push_back(listener_);
+  db_options.listeners.push_back(gate_);
   const std::shared_ptr<rocksdb::Cache> cache = make_block_cache(options_);
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (std::size_t i = 0; i < kFamilies; ++i) {
@@ -131,9 +138,8 @@ Result<> RocksStore::commit(const Transaction& transaction) {
       if (static_cast<Family>(i) == Family::inline_bodies) fewer_bodies += value ? -1 : 1;
     }
   }
-  rocksdb::WriteOptions write;
-  write.disableWAL = true;
-  const rocksdb::Status status = db_->Write(write, &batch);
+  const CommitGate::Lock lock = gate_->lock();
+  const rocksdb::Status status = db_->Write(unlogged_write(), &batch);
   if (!status.ok()) return rocks_error(status, "write");
   // Packing removes inline bodies and no object. Their space returns only after a flush.
   if (fewer_bodies - removals >= kPackedBodiesMin && has_many_removals(*db_, handle(Family::inline_bodies))) {
@@ -168,6 +174,19 @@ Result<> RocksStore::begin_flush() {
   options.allow_write_stall = true;
   const rocksdb::Status status = db_->Flush(options, handles_);
   return status.ok() ? Result<>() : rocks_error(status, "flush");
+}
+
+Result<> RocksStore::compact(Family family, const rocksdb::CompactRangeOptions& options) {
+  CommitGate::Lock lock;
+  if constexpr (ROCKSDB_MAJOR < 9) {
+    lock = gate_->lock();
+    // With nothing to flush, commits would wait for the whole compaction. No row has the empty key.
+    const rocksdb::Status written = db_->Delete(unlogged_write(), handle(Family::config), "");
+    if (!written.ok()) return rocks_error(written, "compaction");
+  }
+  const rocksdb::Status status = CommitGate::hold_until_flush(
+      std::move(lock), [&] { return db_->CompactRange(options, handle(family), nullptr, nullptr); });
+  return status.ok() || status.IsManualCompactionPaused() ? Result<>() : rocks_error(status, "compaction");
 }
 
 Result<std::uint64_t> RocksStore::persisted_index() const {

@@ -12,6 +12,7 @@
 
 #include "apply/transaction.h"
 #include "rows/key_values.h"
+#include "store/commit_gate.h"
 #include "store/waitless_reads.h"
 
 namespace firn::metadata {
@@ -117,6 +118,8 @@ class RocksStore {
   Result<> begin_flush();
   /// Starts a flush after a scan met a long run of tombstones, if there are enough. From any thread.
   void shed_removals();
+  /// Flushes, and compacts all of a family. A cancelled compaction is no error.
+  Result<> compact(Family family, const rocksdb::CompactRangeOptions& options);
   /// The applied index of the state as it is on drives.
   Result<std::uint64_t> persisted_index() const;
 
@@ -148,6 +151,7 @@ class RocksStore {
   Events events_;
   std::unique_ptr<rocksdb::Env> env_;
   std::shared_ptr<Listener> listener_;
+  const std::shared_ptr<CommitGate> gate_ = std::make_shared<CommitGate>();
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   mutable std::shared_mutex replacing_;

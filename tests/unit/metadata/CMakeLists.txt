@@ -34,7 +34,7 @@ firn_test(metadata_drives_test
   PRIVATE_OF metadata)
 
 firn_test(metadata_crash_test
-  SOURCES crash_test.cpp
+  SOURCES crash_test.cpp rocks_store_test.cpp
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 
