@@ -120,16 +120,19 @@ def test_a_lifecycle_rule_of_the_warehouse_removes_no_record(make_server):
     store = make_server(flags=[*FLAGS, "--lifecycle-day", "1s"]).start()
     s3 = store.client()
     await_rows(store, AUDIT, lambda row: True)
+    eventually(lambda: len(load(store, AUDIT).snapshots()) > 1, 60)
+    Firn(store).json("table", "expire", AUDIT, "--older-than", "0s")
+    trashed = eventually(lambda: s3.list_objects_v2(Bucket="lake", Prefix=".firn-trash/").get("Contents"), 60)
+    # Expiry removes old metadata files, so this one leaves the log after it.
     # It is like a data file that waits for its commit: in the table's location, and without a pin.
     first = load(store, AUDIT).metadata.metadata_log[0].metadata_file.removeprefix("s3://lake/")
     eventually(lambda: first not in str(load(store, AUDIT).metadata.metadata_log), 60)
-    Firn(store).json("table", "expire", AUDIT, "--older-than", "0s")
-    trashed = eventually(lambda: s3.list_objects_v2(Bucket="lake", Prefix=".firn-trash/").get("Contents"), 60)
     put_rules(s3, "lake", rule("all", Expiration={"Date": PAST}))
     for number in range(3):
         s3.put_object(Bucket="lake", Key=f"k{number}")
         eventually(lambda key=f"k{number}": error_code(s3.head_object, Bucket="lake", Key=key) == "404")
-    for key in (first, trashed[-1]["Key"]):
+    trashed_file = next(row["Key"] for row in trashed if "/.firn-system/" in row["Key"])
+    for key in (first, trashed_file):
         assert error_code(s3.head_object, Bucket="lake", Key=key) is None
     assert not any(map(is_loss, await_key(store, AUDIT, "k2")))
 
