@@ -34,12 +34,12 @@ firn_test(metadata_drives_test
   PRIVATE_OF metadata)
 
 firn_test(metadata_crash_test
-  SOURCES crash_test.cpp rocks_store_test.cpp
+  SOURCES crash_test.cpp
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 
 firn_test(metadata_mirror_test
-  SOURCES mirror_test.cpp
+  SOURCES mirror_test.cpp rocks_store_test.cpp
   SUPPORT metadata_test_support
   PRIVATE_OF metadata)
 
