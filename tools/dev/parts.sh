@@ -155,7 +155,12 @@ part_long-procedures() {
     long_form -m "" "${two_per_core[@]}" procedures
 }
 
-part_long-table-model() { long_form tables/test_model.py; }
+# There is only one test, so each shard runs it with a share of the steps.
+part_long-table-model() {
+  local steps=$((100000 / shards))
+  FIRN_TABLE_MODEL_STEPS=$(amount $steps 800) shard=1 shards=1 long_form tables/test_model.py
+}
+
 part_long-objects() { long_form --deselect tables/test_model.py s3 compat tables engines; }
 part_long-lifecycle() { long_form lifecycle; }
 part_long-sites() { long_form sites; }
