@@ -148,7 +148,7 @@ def test_commit_files_and_delete_markers_wait_for_a_slow_upload(source, remote, 
 
 def test_a_rejected_version_is_failed_and_holds_back_only_what_depends_on_it(make_server, remote, proxy):
     link = Link(make_server(flags=FLAGS).start(), remote, url=proxy.url).configure()
-    reject(proxy, lambda request: "bad" in request.path)
+    reject(proxy, lambda request: request.path.endswith(("/bad", "/bad too")))
     bad, abandoned = link.put("bad"), link.put("bad too")
     link.put("good")
     link.wait_for(lambda row: len(row["failures"]) == 2 and not row["lag_changes"])
