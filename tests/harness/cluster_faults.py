@@ -30,7 +30,8 @@ def killed_for_a_moment(cluster, node, rng):
 
 @contextlib.contextmanager
 def stopped(cluster, node, rng):
-    """As an operator stops it."""
+    """As an operator stops it. The previous fault may have launched the node a moment ago."""
+    cluster.wait_until(lambda: not node.is_running() or node.handles_sigterm(), 60)
     node.ask_to_stop()
     yield
     node.stop(60)

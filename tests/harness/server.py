@@ -186,6 +186,12 @@ class FirnServer:
         finally:
             WATCH.read(self.log_path)
 
+    def handles_sigterm(self):
+        """False until firnd has read its settings and blocked the signal. Until then, SIGTERM kills the process."""
+        with open(f"/proc/{self.process.pid}/status") as status:
+            blocked = next(int(line.split()[1], 16) for line in status if line.startswith("SigBlk:"))
+        return bool(blocked & 1 << (signal.SIGTERM - 1))
+
     def ask_to_stop(self):
         if self.is_running():
             self.process.send_signal(signal.SIGTERM)
