@@ -33,6 +33,15 @@ def test_a_fault_of_one_node_is_survived(trial, rng, kind):
 
 
 @pytest.mark.faults_only
+def test_a_node_that_is_stopped_during_its_start_exits_cleanly(trial, rng):
+    cluster, node = trial.cluster, trial.cluster.leader()
+    with cluster_faults.killed_for_a_moment(cluster, node, rng), cluster_faults.stopped(cluster, node, rng):
+        assert node.process.wait(60) == 0
+    trial.wait_for_more(20)
+    print(trial.judge())
+
+
+@pytest.mark.faults_only
 def test_flipped_bytes_on_one_node_are_survived(trial, rng):
     trial.wait_for_more(40)
     with cluster_faults.flipped(trial.cluster, rng.choice(trial.cluster.nodes), rng):
