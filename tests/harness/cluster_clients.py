@@ -24,6 +24,9 @@ FOREVER = 1 << 62
 KEYS_LAST_SECONDS = 4
 UNANSWERED_MAX = 4
 MEMBERS = [str(number) for number in range(8)]
+# After a failure, a client of the mixed load sends so many requests to other nodes. A partitioned node takes 10 s to
+# fail a request, so with purely random choices the load can miss a test's minimum progress by chance.
+REQUESTS_ELSEWHERE = 3
 
 
 class ContendedClients(Clients):
@@ -129,9 +132,13 @@ class ClusterLoad(Load):
     def loop(self, number):
         rng = random.Random(f"{self.seed}/{self.round}/{number}")
         clients = {}
+        failed = collections.deque(maxlen=REQUESTS_ELSEWHERE)
         while not self.stopping.is_set():
             nodes = [node for node in self.cluster.living() if node.has_right_clock()]
-            if not nodes or not self.one(self.client(clients, rng.choice(nodes)), rng, number):
+            node = rng.choice([each for each in nodes if each not in failed] or nodes) if nodes else None
+            succeeded = node is not None and self.one(self.client(clients, node), rng, number)
+            failed.append(None if succeeded else node)
+            if not succeeded:
                 self.stopping.wait(0.1)
 
     def client(self, clients, node):
