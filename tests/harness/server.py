@@ -188,9 +188,7 @@ class FirnServer:
 
     def handles_sigterm(self):
         """False until firnd has read its settings and blocked the signal. Until then, SIGTERM kills the process."""
-        with open(f"/proc/{self.process.pid}/status") as status:
-            blocked = next(int(line.split()[1], 16) for line in status if line.startswith("SigBlk:"))
-        return bool(blocked & 1 << (signal.SIGTERM - 1))
+        return bool(int(self.process_status("SigBlk"), 16) & 1 << (signal.SIGTERM - 1))
 
     def ask_to_stop(self):
         if self.is_running():
@@ -222,9 +220,12 @@ class FirnServer:
     def log_tail(self, lines=60):
         return "\n".join(self.log_text().splitlines()[-lines:])
 
-    def resident_bytes(self):
+    def process_status(self, field):
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        return next(int(line.split()[1]) * 1024 for line in status.splitlines() if line.startswith("VmRSS"))
+        return next(line.split()[1] for line in status.splitlines() if line.startswith(f"{field}:"))
+
+    def resident_bytes(self):
+        return int(self.process_status("VmRSS")) * 1024
 
     def open_files(self):
         paths = []

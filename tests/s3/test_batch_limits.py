@@ -2,8 +2,6 @@
 
 import gzip
 import json
-import pathlib
-import re
 import select
 import socket
 import tarfile
@@ -60,7 +58,7 @@ def cases():
 
 
 def peak_bytes(server):
-    return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{server.process.pid}/status").read_text())[1]) << 10
+    return int(server.process_status("VmHWM")) << 10
 
 
 @pytest.fixture
