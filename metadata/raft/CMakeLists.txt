@@ -27,5 +27,5 @@ add_library(raft::raft STATIC IMPORTED GLOBAL)
 set_target_properties(raft::raft PROPERTIES
   IMPORTED_LOCATION ${raft_library}
   INTERFACE_INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/include
-  INTERFACE_LINK_LIBRARIES "Threads::Threads;${CMAKE_DL_LIBS};m")
+  INTERFACE_LINK_LIBRARIES "Threads::Threads;${CMAKE_DL_LIBS};m;rt")  # Before glibc 2.34, librt has the aio functions.
 add_dependencies(raft::raft raft_build)
