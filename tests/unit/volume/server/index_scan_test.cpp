@@ -76,6 +76,7 @@ class LeveledIndex : public ::testing::Test {
     rocksdb::Options options;
     options.env = environment_.get();
     options.max_file_opening_threads = 1;
+    options.level_compaction_dynamic_level_bytes = false;  // As in an index. Otherwise tables move to the last level.
     rocksdb::DB* opened = nullptr;
     ASSERT_TRUE(rocksdb::DB::Open(options, options_.directory, &opened).ok());
     const std::unique_ptr<rocksdb::DB> db(opened);
