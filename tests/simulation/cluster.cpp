@@ -267,6 +267,7 @@ void Cluster::check() {
 void Cluster::check_shards(const metadata::MapRecord& now, const metadata::SetRecord& set) {
   const auto extents = metadata::query::list_extents(log.state(), {.set = set.id, .after = {}, .limit = kAll});
   if (!extents) return wrong("the extents of a set can't be read");
+  if (extents->empty()) return;
   for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
     const auto places = places_of(set, shard);
     // A drive replacement that no node can have noticed is not counted yet.
@@ -288,31 +289,42 @@ void Cluster::check_shards(const metadata::MapRecord& now, const metadata::SetRe
 
 /// The fewest drives whose loss destroys the set's extents, found by trying every choice of its shards.
 static std::size_t fewest_fatal_drives(const metadata::SetRecord& set) {
+  std::vector<DriveIndex> drives;
+  std::vector<std::uint32_t> drive_bits;  // Shards on the same drive have the same bit.
+  for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
+    drives.push_back(places_of(set, shard).back());
+    drive_bits.push_back(1U << (std::ranges::find(drives, drives.back()) - drives.begin()));
+  }
   std::size_t fewest = SIZE_MAX;
-  for (std::uint32_t chosen = 0; chosen < 1U << set.members.size(); ++chosen) {
+  for (std::uint32_t chosen = 0; chosen < 1U << drives.size(); ++chosen) {
     if (std::popcount(chosen) <= set.parity_shards) continue;
-    std::set<DriveIndex> drives;
-    for (std::uint8_t shard = 0; shard < set.members.size(); ++shard) {
-      if ((chosen >> shard & 1U) != 0) drives.insert(places_of(set, shard).back());
+    std::uint32_t lost = 0;
+    for (std::size_t shard = 0; shard < drives.size(); ++shard) {
+      if ((chosen >> shard & 1U) != 0) lost |= drive_bits[shard];
     }
-    fewest = std::min(fewest, drives.size());
+    fewest = std::min(fewest, static_cast<std::size_t>(std::popcount(lost)));
   }
   return fewest;
+}
+
+/// The temporary sets that survive fewer lost drives than every regular set does.
+static std::set<SetId> fragile_sets(const metadata::MapRecord& map) {
+  if (std::ranges::none_of(map.sets, &metadata::SetRecord::stopgap)) return {};
+  std::size_t regular = SIZE_MAX;
+  for (const auto& set : map.sets) {
+    if (!set.stopgap) regular = std::min(regular, fewest_fatal_drives(set));
+  }
+  std::set<SetId> fragile;
+  for (const auto& set : map.sets) {
+    if (set.stopgap && fewest_fatal_drives(set) < regular) fragile.insert(set.id);
+  }
+  return fragile;
 }
 
 /// The count of objects below full redundancy, recounted from the objects themselves.
 void Cluster::check_count() {
   const auto& now = map();
-  const auto is_fragile = [&](const metadata::SetRecord& set) {
-    if (!set.stopgap) return false;
-    const std::size_t fatal = fewest_fatal_drives(set);
-    return std::ranges::all_of(now.sets,
-                               [&](const auto& other) { return other.stopgap || fewest_fatal_drives(other) > fatal; });
-  };
-  std::set<SetId> fragile;
-  for (const auto& set : now.sets) {
-    if (is_fragile(set)) fragile.insert(set.id);
-  }
+  const std::set<SetId> fragile = fragile_sets(now);
   std::uint64_t below = 0;
   for (std::size_t i = 0; i < Clients::kKeys; ++i) {
     const auto found = metadata::query::find_object(log.state(), Clients::bucket(), Clients::key(i), false);
