@@ -6,11 +6,12 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include <array>
+#include <atomic>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cstdint>
-#include <cstdlib>
 #include <ctime>
 
 namespace {
@@ -29,17 +30,13 @@ struct State {
 };
 thread_local State state;
 
+/// By descriptor: the data that was registered for its epoll events.
+std::array<std::atomic<std::uint64_t>, 1024> event_data;
+
 std::int64_t real(clockid_t clock) {
   timespec now{};
   syscall(SYS_clock_gettime, clock, &now);
   return now.tv_sec * kSecond + now.tv_nsec;
-}
-
-/// The io_context hears of it the way it always does: its timer's descriptor can be read.
-void fire() {
-  state.due = kNever;
-  const std::uint64_t once = 1;
-  if (write(state.timer, &once, sizeof once) != sizeof once) std::abort();
 }
 
 int wait_really(int epoll, epoll_event* events, int count, int timeout) {
@@ -48,16 +45,19 @@ int wait_really(int epoll, epoll_event* events, int count, int timeout) {
 
 }  // namespace
 
-/// An event, which can be read as soon as it was fired: a timer of the kernel's would take its time, and the processor.
+/// The descriptor never becomes readable. epoll_wait reports the timer's expiry without the kernel.
 extern "C" int timerfd_create(int, int) noexcept { return eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC); }
 
 extern "C" int timerfd_settime(int timer, int flags, const itimerspec* value, itimerspec*) noexcept {
   const std::int64_t wait = value->it_value.tv_sec * kSecond + value->it_value.tv_nsec;
   state.timer = timer;
   state.due = (flags & TFD_TIMER_ABSTIME) != 0 ? state.elapsed : wait == 0 ? kNever : state.elapsed + wait;
-  std::uint64_t fired = 0;
-  (void)!read(timer, &fired, sizeof fired);  // Clears the expiry count.
   return 0;
+}
+
+extern "C" int epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event) noexcept {
+  if (operation == EPOLL_CTL_ADD) event_data.at(static_cast<std::size_t>(descriptor)) = event->data.u64;
+  return static_cast<int>(syscall(SYS_epoll_ctl, epoll, operation, descriptor, event));
 }
 
 extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int timeout) {
@@ -69,8 +69,9 @@ extern "C" int epoll_wait(int epoll, epoll_event* events, int count, int timeout
   // Nothing to do and nothing to wait for: who starts the next thing does so from outside.
   if (state.due == kNever) return wait_really(epoll, events, count, timeout);
   if (!due) state.elapsed = state.due;
-  fire();
-  return wait_really(epoll, events, count, -1);
+  state.due = kNever;
+  *events = {.events = EPOLLIN, .data = {.u64 = event_data.at(static_cast<std::size_t>(state.timer))}};
+  return 1;
 }
 
 namespace std::chrono {
