@@ -1,5 +1,7 @@
 #include "faults.h"
 
+#include <algorithm>
+
 #include "firn/placement/map_lookup.h"
 
 namespace firn::simulation {
@@ -111,11 +113,17 @@ boost::asio::awaitable<void> Faults::lose_messages() {
   cluster_.network.heal();
 }
 
+static bool holds_several_shards_of_a_set(const metadata::MapRecord& map, DriveIndex drive) {
+  return std::ranges::any_of(map.sets, [&](const auto& set) { return std::ranges::count(set.members, drive) > 1; });
+}
+
 boost::asio::awaitable<void> Faults::trouble_a_drive() {
   Drive& drive = some_drive();
   const std::uint64_t kind = random_.below(3);
   if (server::find_drive(cluster_.map(), drive.index()) == nullptr) co_return;  // Gone for good.
   if (kind == 0 && !broken_) {
+    // Together with the flipped shard, that would destroy more than m.
+    if (flipped_ && holds_several_shards_of_a_set(cluster_.map(), drive.index())) co_return;
     broken_ = drive.index();
     drive.break_down();
     co_return;

@@ -114,6 +114,14 @@ TEST(Simulation, KeepsEveryPromiseWhereItOnceDidNot) {
   }
 }
 
+/// This seed flips a bit, and then chooses to break a drive with two other shards of the same extent.
+TEST(Simulation, DestroysAtMostTwoShardsOnThreeDrives) {
+  World world;
+  const Scenario scenario{.seed = 416'428'104, .three_nodes = true};
+  const Outcome outcome = run(world, scenario);
+  EXPECT_TRUE(outcome.wrong.empty()) << told(scenario.seed, outcome);
+}
+
 TEST(Simulation, ReplaysASeedExactly) {
   World world;
   const std::uint64_t seed = number_from("FIRN_SIMULATION_SEED", 7);
