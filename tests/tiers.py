@@ -1,10 +1,9 @@
-"""A pytest plugin: selects the tests of a tier, holds back extra workers, and fails an unexpected skip."""
+"""A pytest plugin: selects the tests of a tier, and fails an unexpected skip."""
 
 import os
 import pathlib
 import platform
 import re
-import time
 
 import pytest
 
@@ -53,8 +52,6 @@ CAP_SYS_ADMIN = 21
 def pytest_addoption(parser):
     parser.addoption("--smoke", action="store_true", help="of the slow tests, run only one of each kind")
     parser.addoption("--slow", action="store_true", help="run only the tests that --smoke leaves out")
-    parser.addoption("--extra-workers-after", type=int, metavar="PID",
-                     help="use at most one worker per core until this process has ended")
 
 
 def matches(item, name):
@@ -82,23 +79,6 @@ def pytest_collection_modifyitems(config, items):
     slow = config.getoption("--slow")
     config.hook.pytest_deselected(items=[item for item in items if is_left_out_of_smoke(item) != slow])
     items[:] = [item for item in items if is_left_out_of_smoke(item) == slow]
-
-
-def is_running(pid):
-    try:
-        return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0] != "Z"
-    except (FileNotFoundError, ProcessLookupError):
-        return False
-
-
-@pytest.hookimpl(hookwrapper=True, tryfirst=True)
-def pytest_runtest_protocol(item):
-    """xdist cannot add workers to a run, so the extra ones wait here. The others steal their tests meanwhile."""
-    pid = item.config.getoption("--extra-workers-after")
-    worker = int(getattr(item.config, "workerinput", {}).get("workerid", "gw0").removeprefix("gw"))
-    while pid and worker >= len(os.sched_getaffinity(0)) and is_running(pid):
-        time.sleep(0.5)
-    yield
 
 
 def can_inject_faults():

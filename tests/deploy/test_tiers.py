@@ -54,28 +54,6 @@ def test_smoke_and_slow_divide_the_tests_between_them(tmp_path):
         assert re.findall(r"::(\w+)", listed) == [selected]
 
 
-def test_extra_workers_start_when_the_process_has_ended(tmp_path):
-    """On one core, the first worker ends the process in its third test. The second must not run a test before."""
-    with subprocess.Popen(["sleep", "600"]) as compiler:
-        source = f"""
-import os, time, pytest, tiers
-os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])
-@pytest.mark.parametrize("number", range(8))
-def test_it(number, worker_id):
-    if worker_id != "gw0":
-        open("second_worker_ran", "w").close()
-        assert not tiers.is_running({compiler.pid})
-    elif number == 2:
-        time.sleep(1)
-        os.kill({compiler.pid}, 9)
-"""
-        try:
-            result = run_pytest(tmp_path, source, "-n2", "--dist=worksteal", f"--extra-workers-after={compiler.pid}")
-        finally:
-            compiler.kill()
-    assert "8 passed" in result.stdout and (tmp_path / "second_worker_ran").exists(), result.stdout
-
-
 def test_the_long_tests_are_those_that_depend_on_the_option(tmp_path):
     source = ("import pytest\n@pytest.fixture\ndef full(): pass\n@pytest.fixture\ndef rounds(full): pass\n"
               "def test_scaled(rounds): pass\n@pytest.mark.faults_only\ndef test_soak(): pass\ndef test_api(): pass\n")

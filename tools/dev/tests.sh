@@ -123,8 +123,7 @@ test_default() {
   # clang-tidy takes 20 CPU minutes for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
-  phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" --extra-workers-after $checks \
-    --smoke -m "not engines" "${feature_folders[@]}"
+  phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" --smoke -m "not engines" "${feature_folders[@]}"
   join_background $checks build/compile-checks.log
   # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
