@@ -67,7 +67,7 @@ long_form() {
 part_files() { check "$root/dev" dist ${CHART_IMAGE:+--chart-image "$CHART_IMAGE"}; }
 part_files-arm64() { check "$root/dev" dist --arch arm64; }
 
-part_features() { short_form "${two_per_core[@]}" --smoke "${feature_folders[@]}"; }
+part_features() { short_form "${two_per_core[@]}" "${smoke[@]}" "${feature_folders[@]}"; }
 part_faults() { short_form "${side_by_side[@]}" fault; }
 part_cluster() { short_form "${side_by_side[@]}" cluster; }
 part_slow() { short_form "${side_by_side[@]}" --slow "${feature_folders[@]}" deploy; }
@@ -76,7 +76,7 @@ part_kubernetes() { long_form -m "" --whole-files kubernetes; }
 
 part_deploy() {
   # This test needs Docker. test_examples.py checks the same file with conda-forge's Compose, in the part `engines`.
-  short_form "${side_by_side[@]}" --smoke --deselect deploy/test_docker.py::test_docker_compose_understands_it deploy
+  short_form "${side_by_side[@]}" "${smoke[@]}" --deselect deploy/test_docker.py::test_docker_compose_understands_it deploy
 }
 
 part_dist() {

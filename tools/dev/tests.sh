@@ -10,6 +10,8 @@ source tools/dev/parts.sh
 # Fault and cluster tests run several servers against real timeouts, and get a core each.
 side_by_side=(-n auto --dist worksteal)
 two_per_core=("${side_by_side[@]}" --workers-per-core 2)
+# A test that hangs fails with its name and stacks. The longest one takes 7 minutes on a slow machine, with its downloads.
+smoke=(--smoke --timeout 1200)
 feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade procedures)
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
@@ -112,6 +114,7 @@ compile_checks() {
 
 # join_background PID LOG: waits for a background job, and prints its log without the build's progress lines.
 join_background() {
+  say "waiting for the job that writes $2, whose last line is: $(tail -n 1 "$2")"
   wait "$1" || count_failure "$2"
   grep -v '^\[[0-9]*/[0-9]*\]' "$2" >&2 || true
 }
@@ -123,13 +126,13 @@ test_default() {
   # clang-tidy takes 20 CPU minutes for all sources; `./dev test full` does that.
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
-  phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" --smoke -m "not engines" "${feature_folders[@]}"
+  phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" "${smoke[@]}" -m "not engines" "${feature_folders[@]}"
   join_background $checks build/compile-checks.log
   # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
   local unit_tests=$!
-  phase "package and deployment" run_python_tests "${side_by_side[@]}" --smoke -m "not engines" deploy
-  phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" --smoke --engines engines fault cluster
+  phase "package and deployment" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" deploy
+  phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" "${smoke[@]}" --engines engines fault cluster
   join_background $unit_tests build/unit-tests.log
 }
 
@@ -172,7 +175,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     optimized)
       prepare_programs
       require "optimized build" build_optimized
-      tested_preset=optimized phase "$name" run_python_tests "${side_by_side[@]}" --smoke -m "not engines" "$@" \
+      tested_preset=optimized phase "$name" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" "$@" \
         "${feature_folders[@]}" fault cluster
       ;;
     kubernetes) prepare_programs && phase "$name" run_python_tests "$@" kubernetes ;;
