@@ -3,6 +3,7 @@
 import collections
 import datetime
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from botocore.exceptions import ClientError
@@ -190,6 +191,23 @@ def test_old_rows_expire_and_only_a_right_of_its_own_shortens_the_retention(make
                                             MetadataConfiguration={"JournalTableConfiguration": expiring(7)})
     eventually(lambda: load(store, table).current_snapshot().summary["total-records"] == "0")
     assert rows_of(store, table) == []
+
+
+def test_changes_of_the_configuration_that_meet_each_other_or_the_job_are_not_aborted(store):
+    s3 = store.client()
+    add_journal(s3, "raw")
+
+    def four_at_once(call, **arguments):
+        with ThreadPoolExecutor(4) as pool:
+            results = [pool.submit(call, Bucket="raw", **arguments) for _ in range(4)]
+        return [result.exception().response["Error"]["Code"] for result in results if result.exception()]
+
+    for days in range(7, 27):
+        update = s3.update_bucket_metadata_journal_table_configuration
+        assert four_at_once(update, JournalTableConfiguration=expiring(days)) == []
+        assert four_at_once(s3.delete_bucket_metadata_configuration) == []
+        errors = four_at_once(s3.create_bucket_metadata_configuration, MetadataConfiguration=KEEP_ALL)
+        assert errors == ["MetadataConfigurationAlreadyExists"] * 3
 
 
 def test_a_users_table_is_never_taken_for_a_journal(make_server):

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "firn/base/retry.h"
 #include "firn/base/sleep.h"
 #include "firn/gateway/system_tables.h"
 #include "firn/identity/principal.h"
@@ -23,6 +24,8 @@ namespace firn::gateway {
 namespace {
 
 constexpr std::size_t kJournalDocumentBytesMax = 16 * 1024;
+// The job changes the entry too, so even a lone client can meet a conflict.
+constexpr int kJournalAttemptsMax = 8;
 constexpr S3ErrorRow kNoJournal{Errc::not_found, 404, "MetadataConfigurationNotFound",
                                 "The bucket has no metadata configuration."};
 constexpr S3ErrorRow kHasJournal{Errc::already_exists, 409, "MetadataConfigurationAlreadyExists",
@@ -69,17 +72,9 @@ Task<> store_journal(metadata::Client& metadata, BucketId bucket, const Journal&
   co_return Unit{};
 }
 
-}  // namespace
-
-Task<Reply> create_metadata_configuration(Request& request) {
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(check_journal_creator(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kJournalDocumentBytesMax));
-  CO_TRY_LET(JournalConfiguration configuration, parse_metadata_configuration(document.text));
-  configuration.bucket = request.bucket;
-  configuration.bucket_id = bucket;
+Task<Reply> create_journal_once(const Request& request, const JournalConfiguration& configuration) {
   objects::Store& store = *request.store;
-  CO_TRY_LET(Journal journal, co_await read_journal(store.metadata(), bucket));
+  CO_TRY_LET(Journal journal, co_await read_journal(store.metadata(), configuration.bucket_id));
   if (journal.is_configured()) co_return journal_error(kHasJournal, request);
 
   auto reservation = reserve_system_table(store, std::string(kJournalWarehouse), std::string(kJournalTables));
@@ -91,21 +86,13 @@ Task<Reply> create_metadata_configuration(Request& request) {
   }
   CO_TRY_LET(const bool has_rows, co_await has_journal_table(store.metadata(), warehouse.id, request.bucket));
   if (has_rows && configuration.retention_days != 0) CO_TRY(co_await check_may_remove_rows(request));
-  journal.configuration = std::move(configuration);
-  CO_TRY(co_await store_journal(store.metadata(), bucket, journal));
+  journal.configuration = configuration;
+  CO_TRY(co_await store_journal(store.metadata(), configuration.bucket_id, journal));
   co_return Reply{};
 }
 
-Task<Reply> get_metadata_configuration(Request& request) {
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const Journal journal, co_await read_journal(request.store->metadata(), bucket));
-  if (!journal.is_configured()) co_return journal_error(kNoJournal, request);
-  co_return xml_reply(render_metadata_configuration(journal));
-}
-
 // The job writes the changes that are left, and then removes the entry and the consumer. The table stays.
-Task<Reply> delete_metadata_configuration(Request& request) {
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+Task<Reply> delete_journal_once(const Request& request, BucketId bucket) {
   CO_TRY_LET(Journal journal, co_await read_journal(request.store->metadata(), bucket));
   if (journal.is_configured()) {
     CO_TRY(co_await check_may_remove_rows(request));
@@ -115,11 +102,7 @@ Task<Reply> delete_metadata_configuration(Request& request) {
   co_return Reply{.status = 204};
 }
 
-Task<Reply> update_journal_configuration(Request& request) {
-  CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY(check_journal_creator(request));
-  CO_TRY_LET(const Document document, co_await read_document(request, kJournalDocumentBytesMax));
-  CO_TRY_LET(const std::uint32_t days, parse_journal_update(document.text));
+Task<Reply> set_retention_once(const Request& request, BucketId bucket, std::uint32_t days) {
   CO_TRY_LET(Journal journal, co_await read_journal(request.store->metadata(), bucket));
   if (!journal.is_configured()) co_return journal_error(kNoJournal, request);
   const std::uint32_t before = journal.configuration.retention_days;
@@ -127,6 +110,41 @@ Task<Reply> update_journal_configuration(Request& request) {
   journal.configuration.retention_days = days;
   CO_TRY(co_await store_journal(request.store->metadata(), bucket, journal));
   co_return Reply{};
+}
+
+}  // namespace
+
+Task<Reply> create_metadata_configuration(Request& request) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(check_journal_creator(request));
+  CO_TRY_LET(const Document document, co_await read_document(request, kJournalDocumentBytesMax));
+  CO_TRY_LET(JournalConfiguration configuration, parse_metadata_configuration(document.text));
+  configuration.bucket = request.bucket;
+  configuration.bucket_id = bucket;
+  const auto attempt = [&] { return create_journal_once(request, configuration); };
+  co_return co_await retry_on<Errc::revision_mismatch>(kJournalAttemptsMax, attempt);
+}
+
+Task<Reply> get_metadata_configuration(Request& request) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY_LET(const Journal journal, co_await read_journal(request.store->metadata(), bucket));
+  if (!journal.is_configured()) co_return journal_error(kNoJournal, request);
+  co_return xml_reply(render_metadata_configuration(journal));
+}
+
+Task<Reply> delete_metadata_configuration(Request& request) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  const auto attempt = [&] { return delete_journal_once(request, bucket); };
+  co_return co_await retry_on<Errc::revision_mismatch>(kJournalAttemptsMax, attempt);
+}
+
+Task<Reply> update_journal_configuration(Request& request) {
+  CO_TRY_LET(const BucketId bucket, bucket_id(request));
+  CO_TRY(check_journal_creator(request));
+  CO_TRY_LET(const Document document, co_await read_document(request, kJournalDocumentBytesMax));
+  CO_TRY_LET(const std::uint32_t days, parse_journal_update(document.text));
+  const auto attempt = [&] { return set_retention_once(request, bucket, days); };
+  co_return co_await retry_on<Errc::revision_mismatch>(kJournalAttemptsMax, attempt);
 }
 
 Task<> await_journal(const Request& request) {
