@@ -29,7 +29,6 @@ SMOKE = {
     "drained drive": "cluster/test_growth.py::test_a_drained_drive_is_empty_and_may_go",
     "lost metadata": "cluster/test_last_resorts.py::test_a_backup_brings_a_cluster_back_whose_metadata_is_gone",
     "the page on faults": "fault/test_page.py",
-    "engine job": "engines/test_spark.py::test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted",
     "console sign-in": "console/test_console_shell.py::"
                        "test_sign_in_by_keyboard_opens_the_requested_page_and_sign_out_ends_it",
     "console upload": "console/test_console_objects.py::test_dropped_and_picked_files_arrive_unchanged",

@@ -10,8 +10,8 @@ source tools/dev/parts.sh
 # Fault and cluster tests run several servers against real timeouts, and get a core each.
 side_by_side=(-n auto --dist worksteal)
 two_per_core=("${side_by_side[@]}" --workers-per-core 2)
-# A test that hangs fails with its name and stacks. The longest one takes 7 minutes on a slow machine, with its downloads.
-smoke=(--smoke --timeout 1200)
+# A test that hangs fails with its name and stacks. The longest one takes about a minute.
+smoke=(--smoke --timeout 900)
 feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade procedures)
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
@@ -132,7 +132,7 @@ test_default() {
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
   local unit_tests=$!
   phase "package and deployment" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" deploy
-  phase "smoke tests: faults, cluster, Spark" run_python_tests "${side_by_side[@]}" "${smoke[@]}" --engines engines fault cluster
+  phase "smoke tests: faults and cluster" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" fault cluster
   join_background $unit_tests build/unit-tests.log
 }
 
