@@ -157,7 +157,8 @@ class Bench:
         load = self.generator.run if server.may_fail else self.generator.must  # The measured run reports the failure.
         for options in (workloads.heating(row), workloads.warm_up(row, self.options(row, server, 0))):
             if options:
-                with self.alone(server, at_rest=False):
+                # Nodes that were stopped reconnect first, and a download fails meanwhile.
+                with self.alone(server):
                     load(server, bucket, **{"retries": START_RETRIES, **options})
 
     def run_once(self, server, bucket, row, run):
