@@ -29,7 +29,7 @@ class Bench:
 
     @contextlib.contextmanager
     def alone(self, server, at_rest=True):
-        """The others that are ours do not run meanwhile."""
+        """The others that are ours do not run meanwhile. Waiting for rest also lets a cluster's nodes reconnect."""
         server.thaw()
         if at_rest:
             wait_until_quiet(server)
@@ -76,11 +76,11 @@ class Bench:
         yield
         server.remove()
 
-    def restart(self, uncached):
-        for server in self.servers:
-            if server.owned and (server.caches_bodies or not uncached):
+    def restart_uncached(self, servers):
+        for server in servers:
+            if server.owned:
                 server.stop()
-                server.start(uncached)
+                server.start(uncached=True)
                 if len(self.servers) > 1:
                     server.freeze()
 
@@ -105,7 +105,7 @@ class Bench:
             keep(row.name, results)
         cold = [row for row in rows if row.cold]
         if cold and not self.cold_cache:
-            self.restart(uncached=True)
+            self.restart_uncached(server for server in self.servers if server.caches_bodies)
         for row in cold:
             keep(row.name + "-cold", self.run_cold(bucket, row))
         for server in self.servers:
@@ -114,7 +114,7 @@ class Bench:
     def load_datasets(self, bucket, rows):
         datasets = dict.fromkeys(row.dataset for row in rows if not row.writes)
         for server in self.servers:
-            with self.alone(server, at_rest=False):
+            with self.alone(server):
                 for dataset in datasets:
                     self.load_dataset(server, bucket, dataset)
 
@@ -157,7 +157,6 @@ class Bench:
         load = self.generator.run if server.may_fail else self.generator.must  # The measured run reports the failure.
         for options in (workloads.heating(row), workloads.warm_up(row, self.options(row, server, 0))):
             if options:
-                # Nodes that were stopped reconnect first, and a download fails meanwhile.
                 with self.alone(server):
                     load(server, bucket, **{"retries": START_RETRIES, **options})
 
@@ -198,7 +197,7 @@ class Bench:
         return results
 
     def empty_cache(self, server, bucket, row):
-        with self.alone(server, at_rest=False):
+        with self.alone(server):
             self.generator.must(server, bucket, op="put", **workloads.cold_warm_up(row))
             server.stop()
             server.start()
@@ -222,7 +221,7 @@ class Bench:
         reads = workloads.read_back(row, self.options(row, server, run))
         if not reads:
             return
-        with self.alone(server, at_rest=False):
+        with self.alone(server):
             summary = self.generator.must(server, bucket, **reads)
         if summary["verified"] != reads["count"] * reads["size"]:
             raise LoadError(f"{server.name}: {row.name}: only {summary['verified']} bytes could be verified")

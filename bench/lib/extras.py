@@ -106,7 +106,7 @@ def degraded(bench):
             both.load_datasets("bench-degraded", rows)
             short.stop()
             short.drives.lose(LOST_DRIVES)
-            both.restart(uncached=True)  # A read from the cache would decode nothing.
+            both.restart_uncached(both.servers)  # A read from the cache would decode nothing.
             for row in rows:
                 found = both.run_row("bench-degraded", row)
                 results[row.name]["healthy"][server.name] = found[server.name]
