@@ -70,8 +70,9 @@ def firn_targets(dataset: Dataset, firn: Server, options: argparse.Namespace) ->
     names = [name for name in POLICIES if f"firn-{name}" in options.targets]
     stream = Stream(firn, dataset.rows("lineitem"), names, options.interval if names else 0)
     stream.load(options.commits)
-    versions = {"firn": loaded["lineitem"]} | {f"firn-{name}": stream.metadata_file(name) for name in names}
-    return [Target(name, firn.firnd, loaded | {"lineitem": file}) for name, file in versions.items()], stream
+    # A streamed table is opened just before each query, because Firn deletes metadata files that leave its log.
+    shared = {table: file for table, file in loaded.items() if table != "lineitem"}
+    return [Target("firn", firn.firnd, loaded), *(Target(f"firn-{name}", firn.firnd, shared) for name in names)], stream
 
 
 def measure(engine: str, sessions: dict[str, Session], targets: list[Target], dataset: Dataset, stream: Stream,
@@ -84,7 +85,7 @@ def measure(engine: str, sessions: dict[str, Session], targets: list[Target], da
         for target in targets[first:] + targets[:first]:
             session = sessions[target.name]
             if (name := target.name.removeprefix("firn-")) in stream.tables:
-                session.reopen("lineitem", stream.metadata_file(name))
+                session.open_table("lineitem", stream.metadata_file(name))
             pid = target.server.process.pid
             cpu, began = processes.cpu_seconds(pid), time.monotonic()
             rows = session.query(dataset.queries[number])

@@ -22,7 +22,7 @@ class Session:
     """The tables of one target in an engine. An engine yields one for each target, by the target's name."""
 
     query: Query
-    reopen: Callable[[str, str], None]  # Points the table of that name at another metadata file.
+    open_table: Callable[[str, str], None]  # Points the table of that name at a metadata file.
 
 
 def query_by(cursor: Any) -> Query:
@@ -37,12 +37,12 @@ def attach_duckdb(db: Any, target: Target) -> Session:
     db.execute(f"create secret (type s3, key_id '{server.access_key}', secret '{server.secret_key}', "
                f"region 'us-east-1', endpoint '{server.host}:{server.port}', url_style 'path', use_ssl false)")
 
-    def reopen(table: str, metadata_file: str) -> None:
+    def open_table(table: str, metadata_file: str) -> None:
         db.execute(f"create or replace view {table} as from iceberg_scan('{metadata_file}')")
 
     for table, metadata_file in target.metadata_files.items():
-        reopen(table, metadata_file)
-    return Session(query_by(db), reopen)
+        open_table(table, metadata_file)
+    return Session(query_by(db), open_table)
 
 
 @contextlib.contextmanager
@@ -59,20 +59,20 @@ def attach_trino(engine: TrinoServer, name: str, target: Target) -> Session:
     properties = catalog_properties("iceberg", target.server, WAREHOUSE)
     engine.add_catalog(name, "iceberg", properties | {"iceberg.register-table-procedure.enabled": "true"})
     engine.query(f"create schema {name}.{name}")
+    registered: set[str] = set()
 
-    def register(table: str, metadata_file: str) -> None:
+    def open_table(table: str, metadata_file: str) -> None:
+        if table in registered:
+            engine.query(f"call {name}.system.unregister_table('{name}', '{table}')")
         location, file = metadata_file.rsplit("/metadata/", 1)
         engine.query(f"call {name}.system.register_table('{name}', '{table}', '{location}', '{file}')")
-
-    def reopen(table: str, metadata_file: str) -> None:
-        engine.query(f"call {name}.system.unregister_table('{name}', '{table}')")
-        register(table, metadata_file)
+        registered.add(table)
 
     for table, metadata_file in target.metadata_files.items():
-        register(table, metadata_file)
+        open_table(table, metadata_file)
     connection = trino.dbapi.connect(host="127.0.0.1", port=engine.port, user="firn", catalog=name, schema=name,
                                      request_timeout=QUERY_SECONDS_MAX)
-    return Session(query_by(connection.cursor()), reopen)
+    return Session(query_by(connection.cursor()), open_table)
 
 
 @contextlib.contextmanager
