@@ -6,6 +6,7 @@ import hashlib
 import json
 import re
 import struct
+import time
 import urllib.parse
 import zlib
 
@@ -20,6 +21,7 @@ from harness.manifest_schemas import DATA, DELETED, EQUALITY_DELETES, POSITION_D
 FILE_PATH_ID, POSITION_ID = 2147483546, 2147483545
 ROW_ID, LAST_UPDATED_ID = 2147483540, 2147483539
 VECTOR_MAGIC = bytes.fromhex("d1d33964")
+IDLE_SECONDS_MAX = 60  # The server closes an idle connection after 90 s, and a POST on it could not be repeated.
 
 
 class Unavailable(Exception):
@@ -35,9 +37,11 @@ class Objects:
 
     def __init__(self, server):
         self.wire, self.stream, self.etag = server.wire(), None, ""
+        self.last_used = time.monotonic()
 
     def exchange(self, request):
-        if not self.stream:
+        idle_seconds, self.last_used = time.monotonic() - self.last_used, time.monotonic()
+        if not self.stream or idle_seconds > IDLE_SECONDS_MAX:
             connection = self.wire.connect()
             connection.connect()
             with connection.sock as socket:
