@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """deltalake_job.py BUCKET: a table's life by delta-rs. Fails when it reads anything but what it wrote."""
 
+import os
 import sys
 
 import deltalake
@@ -29,3 +30,4 @@ def main(bucket):
 
 
 main(*sys.argv[1:])
+os._exit(0)  # PyArrow's threads can abort the process while the interpreter shuts down.
