@@ -1,6 +1,6 @@
 """Measures the cost of authorisation in a GET of 4 KiB.
 
-The base is an earlier firnd with the root key. It is compared with this build for the root key, and for a user whose
+The base is any firnd with the root key. It is compared with this build for the root key, and for a user whose
 policy has 50 statements, in directories of 10 and 10,000 users. By default the figure is the server's CPU time, as the
 median ratio over interleaved rounds. With --instructions it is callgrind's count, which leaves out the kernel.
 A second server of the base shows the noise.
@@ -122,7 +122,7 @@ def subjects(base: pathlib.Path, work: pathlib.Path) -> Iterator[dict[str, Subje
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("base", type=pathlib.Path, help="a firnd from before authorisation by policies")
+    parser.add_argument("base", type=pathlib.Path, help="the firnd to compare with: an earlier one, or this build")
     parser.add_argument("--instructions", action="store_true", help="count instructions; needs valgrind")
     parser.add_argument("--rounds", type=int, default=25)
     parser.add_argument("--count", type=int, default=5000, help="requests in each round")
