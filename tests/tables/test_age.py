@@ -9,7 +9,7 @@ from harness.steady_loads import VersionedBucket
 from harness.table_admin import TableAdmin
 
 STEPS, COMMITS_PER_STEP, SNAPSHOTS_MAX = 30, 4, 20
-HOUR = 3600
+DAY = 24 * 3600
 # The identity directory keeps its newest rows of these kinds, and a receipt is erased by a later one.
 REPLACED_BY_LATER_ROWS = {"entry iam-log", "entry iam-record", "buckets k", "buckets o"}
 # The three tables keep about 40 files.
@@ -33,7 +33,8 @@ def leftovers(store):
 def test_a_steady_load_leaves_nothing_behind_when_its_retentions_have_passed(tmp_path):
     with AgedStore(tmp_path, settings={"FIRN_TABLE_DELAY": "1s", "FIRN_PACK_AFTER": "0"}) as store:
         store.admin.policy(WAREHOUSE, expire_max_snapshots=SNAPSHOTS_MAX, restore_points="off")
-        store.stream.set({"write.metadata.previous-versions-max": 2})
+        # By default, the stream's last snapshot stays for good, with every file that was not yet compacted.
+        store.stream.set({"write.metadata.previous-versions-max": 2, "firn.expire.max-writer-age-ms": 7 * DAY * 1000})
         for _ in range(STEPS):
             for _ in range(COMMITS_PER_STEP):
                 store.stream.step()
@@ -44,7 +45,7 @@ def test_a_steady_load_leaves_nothing_behind_when_its_retentions_have_passed(tmp
         eventually(lambda: store.admin.show(store.stream.full_name)["snapshots"] <= 2 * SNAPSHOTS_MAX, 180)
 
         def is_clean_a_day_later():
-            store.clock.advance(24 * HOUR)
+            store.clock.advance(DAY)
             for name in ("writer", "replica"):  # Such a jump pauses deletion.
                 TableAdmin(store.servers[name]).call("POST", "deletion/resume")
             time.sleep(1)
