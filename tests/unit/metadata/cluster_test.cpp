@@ -221,9 +221,9 @@ TEST(Cluster, BringsANodeBackFromTheLogThoughAnotherLeadsByThen) {
   cluster.options.entries_kept = 2'000;  // Ten of them are kept unconditionally.
   cluster.begin(3);
   const NodeId first{cluster.leader()};
-  ASSERT_TRUE(cluster.wait_until([&] { return cluster.network().has_sent(first, kKeepLog); }));
   const NodeId away{first.value % 3 + 1};
   const NodeId next{away.value % 3 + 1};
+  ASSERT_TRUE(cluster.wait_until([&] { return cluster.network().has_received(next, kKeepLog); }));
   cluster.stop(away.value);
   constexpr int kWrites = 100;
   const std::string value(8'000, 'x');

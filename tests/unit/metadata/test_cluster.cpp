@@ -117,9 +117,9 @@ bool TestNetwork::connected(NodeId a, NodeId b) {
   return !cuts_.contains({a.value, b.value});
 }
 
-bool TestNetwork::has_sent(NodeId from, char kind) {
+bool TestNetwork::has_received(NodeId to, char kind) {
   const std::lock_guard lock(mutex_);
-  return kinds_.contains({from.value, kind});
+  return received_kinds_.contains({to.value, kind});
 }
 
 bool TestNetwork::has_offered_snapshot(NodeId from, NodeId to) {
@@ -131,7 +131,6 @@ void TestNetwork::send(NodeId from, NodeId to, std::string message) {
   {
     const std::lock_guard lock(mutex_);
     ++sent_[from.value];
-    kinds_.emplace(from.value, parse_message(message).kind);
     if (cuts_.contains({from.value, to.value})) return;
     if (random_() % 1'000 < lost_of_thousand_) return;
     if (held_nodes_.contains(from.value) && proposes(message)) {
@@ -170,7 +169,11 @@ void TestNetwork::release_proposals() {
 void TestNetwork::deliver(Letter letter) {
   Place& to = place(letter.to);
   const std::shared_lock use(to.use);
-  if (to.endpoint != nullptr) to.endpoint->receive(letter.from, std::move(letter.message));
+  if (to.endpoint == nullptr) return;
+  const char kind = parse_message(letter.message).kind;
+  to.endpoint->receive(letter.from, std::move(letter.message));
+  const std::lock_guard lock(mutex_);
+  received_kinds_.emplace(letter.to.value, kind);
 }
 
 std::uint64_t TestNetwork::sent_by(NodeId node) {

@@ -42,8 +42,8 @@ class TestNetwork {
   void release_proposals();
   /// How many messages the node has sent.
   std::uint64_t sent_by(NodeId node);
-  /// Whether the node has sent a message of that kind.
-  bool has_sent(NodeId from, char kind);
+  /// Whether a message of that kind was delivered to the node. One that is sent before the node starts is lost.
+  bool has_received(NodeId to, char kind);
   /// Whether the node was offered a snapshot by that one.
   bool has_offered_snapshot(NodeId from, NodeId to);
 
@@ -73,7 +73,7 @@ class TestNetwork {
   std::vector<Letter> held_;
   std::set<std::pair<std::uint32_t, std::uint32_t>> offers_;
   std::map<std::uint32_t, std::uint64_t> sent_;
-  std::set<std::pair<std::uint32_t, char>> kinds_;
+  std::set<std::pair<std::uint32_t, char>> received_kinds_;
   std::atomic<bool> snapshots_held_{false};
   std::mt19937_64 random_;
   unsigned lost_of_thousand_ = 0;
