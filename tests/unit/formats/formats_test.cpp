@@ -22,6 +22,7 @@ struct Release {
 constexpr std::array kReleases{
     Release{"released/0.2.0.txt", "4f09941490be47e76e5e23ddfab3bef64adf5b6eed72f6b622181e1a51eeda92"},
     Release{"released/0.3.0.txt", "1ee1d3b06b1dbb16f019d394f81c2f11e65a45ba6dba531cf0efcfb42ef62a22"},
+    Release{"released/0.4.0.txt", "dab2381820389db883036515005f37806c5ef98ccda7d76a3d7f22a8813d70f1"},
 };
 
 std::filesystem::path format_file(const char* name) {
