@@ -37,6 +37,7 @@ firn_library(base
     src/text_codec.cpp
     src/time_formats.cpp
     src/trace.cpp
+    src/transfer_window.cpp
     src/request_load.cpp
     src/wait_on.cpp
   HEADERS
@@ -91,6 +92,7 @@ firn_library(base
     include/firn/base/thrown_log.h
     include/firn/base/time_formats.h
     include/firn/base/trace.h
+    include/firn/base/transfer_window.h
     include/firn/base/try.h
     include/firn/base/varint.h
     include/firn/base/wait_on.h

@@ -30,6 +30,7 @@ firn_test(base_test
     steady_condition_test.cpp
     text_codec_test.cpp
     time_formats_test.cpp
+    transfer_window_test.cpp
   SUPPORT temp_directory
   LINKS Boost::json
   PRIVATE_OF base)
