@@ -33,7 +33,7 @@ def test_a_checksum_is_compared_kept_and_returned(wire, bucket, algorithm):
 
 @pytest.mark.parametrize("algorithm", ALGORITHMS)
 @pytest.mark.parametrize("size", [10, 300_000], ids=["inline", "extent"])
-def test_a_wrong_checksum_leaves_nothing(wire, bucket, algorithm, size):
+def test_a_wrong_checksum_creates_no_object(wire, bucket, algorithm, size):
     wrong = checksums.b64(algorithm, b"other")
     answer = wire.put(f"/{bucket}/k", body=b"x" * size, headers={header(algorithm): wrong})
     assert (answer.status, answer.code) == (400, "BadDigest")

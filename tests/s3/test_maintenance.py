@@ -5,6 +5,8 @@ import time
 
 import pytest
 
+from harness.wire import md5_header
+
 MIB = 1 << 20
 # A shard record is a header page and its chunk. 4+2: six chunks of 1 MiB for 4 MiB.
 RECORD = MIB + 4096
@@ -153,6 +155,22 @@ def test_an_aborted_upload_frees_its_parts(server, rng):
     wait_for_live_bytes(server, 6 * STRIPE)
     s3.abort_multipart_upload(Bucket="kept", Key="k", UploadId=upload)
     wait_for_live_bytes(server, 0)
+
+
+def test_a_wrong_digest_or_a_short_body_leaves_nothing_once_its_lease_has_closed(server, rng):
+    wire, body = server.wire(), body_of(rng)
+    assert wire.put("/kept/k", body=body).status == 200
+    assert wire.put("/kept/k", body=body_of(rng, 3), headers={"content-md5": md5_header(body)}).code == "BadDigest"
+    rejected = sum(live_bytes(server))
+    connection = send_half(server, "/kept/cut", body_of(rng, 3))
+    wait_for(lambda: sum(live_bytes(server)) >= rejected + STRIPE or sum(live_bytes(server)))
+    connection.close()
+    server.restart()  # Otherwise the lease stays open for an hour.
+    wait_for_live_bytes(server, STRIPE)
+    s3 = server.client()
+    assert [entry["Key"] for entry in s3.list_object_versions(Bucket="kept")["Versions"]] == ["k"]
+    assert read(s3, "k") == body
+    assert_sound(server)
 
 
 def test_a_crash_leaves_no_orphans_and_takes_no_part_of_an_upload_under_way(server, rng):

@@ -154,14 +154,14 @@ def test_content_md5_is_compared(wire, bucket):
     assert wire.get(f"/{bucket}/k").body == b"abc", "a refused upload changed the object"
 
 
-def test_a_wrong_digest_of_a_large_upload_leaves_nothing(wire, bucket):
+def test_a_wrong_digest_of_a_large_upload_creates_no_object(wire, bucket):
     body = b"x" * (3 * MIB)
     wrong = wire.put(f"/{bucket}/large", body=body, headers={"content-md5": md5_header(b"other")})
     assert wrong.code == "BadDigest"
     assert wire.get(f"/{bucket}/large").code == "NoSuchKey"
 
 
-def test_a_body_cut_short_leaves_nothing(wire, bucket):
+def test_a_body_cut_short_creates_no_object(wire, bucket):
     with wire.socket() as connection:
         headers = {"host": wire.host, "content-length": "100000"}
         wire.signer.authorize("PUT", f"/{bucket}/cut", [], headers, "UNSIGNED-PAYLOAD")

@@ -79,14 +79,20 @@ def test_a_backup_opens_the_table_after_the_file_that_it_shares_was_deleted(make
 def test_each_file_has_the_encryption_of_its_time(make_server):
     server = make_server(environment=master_keys()).start()
     stream, s3 = long_stream(server), server.client()
+
+    def encryption():
+        head = s3.head_object(Bucket=stream.warehouse, Key=current_key(stream))
+        return mode_of(head), head.get("SSEKMSKeyId", "").removeprefix("arn:aws:kms:") or None
+
     for mode, key in [("s3", None), ("kms", "sales"), ("kms", "legal"), ("plain", None)]:
         if mode == "plain":
             s3.delete_bucket_encryption(Bucket=stream.warehouse)
         else:
             set_default(s3, stream.warehouse, key)
         commit_shares(stream)
-        assert mode_of(s3.head_object(Bucket=stream.warehouse, Key=current_key(stream))) == mode
+        assert encryption() == (mode, key)
         assert commit_shares(stream)
+        assert encryption() == (mode, key)
 
 
 def test_a_promoted_site_continues_the_table(make_site):  # noqa: F811
