@@ -5,6 +5,8 @@ import shutil
 import signal
 import time
 
+from harness.certificates import EXTENSIONS
+from harness.long_link import LongLink
 from harness.network import Network, Unavailable
 from harness.server import ACCESS_KEY, SECRET_KEY, DidNotStart, FirnServer, free_port
 
@@ -37,6 +39,24 @@ class Places:
 
     def command(self, _, argv):
         return argv
+
+
+class DistantPlaces(Places):
+    """Each node listens on a loopback address of its own, and the list names relays that lead there."""
+
+    def with_nodes(self, nodes):
+        return DistantPlaces(nodes, first=self.first)
+
+    def of(self, number):
+        return f"127.0.0.{number + 1}", self.first + number - 1
+
+    def command(self, number, argv):
+        return [*argv, "--node-id", str(number)]
+
+    def routes(self, nodes):
+        places = map(self.of, range(1, nodes + 1))
+        return [(port + offset, (host, port + offset)) for host, port in places
+                for offset in (0, METADATA_OFFSET, SHARD_OFFSET)]
 
 
 class NetworkPlaces:
@@ -73,7 +93,7 @@ class Node(FirnServer):
         self.clock_offset = 0  # Seconds ahead of everybody else's.
         self.clock_jumps = False
         if authority:
-            self.flags += tls_flags(authority, f"node-{number}")
+            self.flags += tls_flags(authority, f"node-{number}", self.host)
 
     def command(self):
         return self.places.command(self.number, super().command())
@@ -108,9 +128,9 @@ class Node(FirnServer):
         self.frozen = False
 
 
-def tls_flags(authority, name):
+def tls_flags(authority, name, host="127.0.0.1"):
     """A node with a certificate of its own, which S3 clients and other nodes are shown."""
-    certificate, key = authority.issue(name)
+    certificate, key = authority.issue(name, EXTENSIONS.replace("\n", f",IP:{host}\n", 1))
     return ["--tls-cert", str(certificate), "--tls-key", str(key), "--peer-tls-ca", str(authority.file)]
 
 
@@ -128,12 +148,19 @@ class Cluster:
 
     `network`: each in a namespace of its own. `drives`: how many each has, or one list of directories for each. `room`:
     it may grow to so many nodes. `authority`: of certificates, with which they speak TLS to clients and to each other.
+    `rtt_ms`: the round trip between any two nodes, through `link`. Tests reach each node without delay.
     """
 
-    def __init__(self, root, nodes=4, drives=2, flags=(), network=False, room=None, authority=None):
+    def __init__(self, root, nodes=4, drives=2, flags=(), network=False, room=None, authority=None, rtt_ms=None):
         self.root, self.flags, self.drives_each, self.authority = pathlib.Path(root), flags, drives, authority
         self.network = Network(room or nodes) if network else None
-        self.places = NetworkPlaces(self.network, nodes) if network else Places(nodes, room)
+        self.link = None
+        if rtt_ms is None:
+            self.places = NetworkPlaces(self.network, nodes) if network else Places(nodes, room)
+        else:
+            assert not network, "relays work only on loopback"
+            self.places = DistantPlaces(nodes, room)
+            self.link = LongLink(self.places.routes(room or nodes), rtt_ms)
         self.nodes = [self.make_node(number, self.places) for number in range(1, nodes + 1)]
         self.access_key, self.secret_key = ACCESS_KEY, SECRET_KEY
 
@@ -223,5 +250,8 @@ class Cluster:
     def close(self):
         """Ends all that the cluster has on this machine but files."""
         self.kill()
+        if self.link:
+            self.link.close()
+            self.link = None
         if self.network:
             self.network.close()
