@@ -20,7 +20,7 @@ from harness.invariants import WATCH  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
 from harness.server import FirnServer, find_binary  # noqa: E402
 
-pytest_plugins = ["tiers", "shards", "harness.console", "harness.releases"]
+pytest_plugins = ["tiers", "shards", "production_rules", "harness.console", "harness.releases"]
 
 GB = 10**9
 # Most tests take under 1 GB. A drive that outgrows its first segment takes three, 0.8 GB: this allows for twelve such drives.
@@ -208,8 +208,11 @@ def make_network_cluster(make_cluster):
 @pytest.fixture(scope="session")
 def server(request, tmp_path_factory):
     """The server that tests share. Only tests that neither stop nor fill it may use it."""
+    if request.config.getoption("--production"):
+        yield request.getfixturevalue("production").client_side
+        return
     shared = FirnServer(tmp_path_factory.mktemp("shared"))
-    request.session.servers = [shared]
+    request.session.servers = [*getattr(request.session, "servers", []), shared]
     shared.start()
     yield shared
     code = shared.stop()
@@ -228,8 +231,10 @@ def wire(server):
 
 
 @pytest.fixture
-def bucket(s3):
+def bucket(request, s3):
     """A bucket of the test's own."""
+    if request.config.getoption("--production"):
+        return request.getfixturevalue("production_bucket")
     name = f"t-{uuid.uuid4().hex[:20]}"
     s3.create_bucket(Bucket=name)
     return name

@@ -44,7 +44,7 @@ LONG_TESTS = [line for line in pathlib.Path(__file__).with_name("long_tests.txt"
 # Reasons for a skip that ./dev cannot remove by installing a package.
 EXPECTED_SKIPS = re.compile(
     r"docker compose:|this machine has no IPv6|no (MinIO|opa|vault|seaweedfs|garage):|only with --engines"
-    r"|\./dev earlier( 0\.[123]\.0)? builds it")
+    r"|not under the production profile:|\./dev earlier( 0\.[123]\.0)? builds it")
 CAP_SYS_ADMIN = 21
 
 
@@ -71,6 +71,8 @@ def check_smoke_tests_exist(items):
 
 
 def pytest_collection_modifyitems(config, items):
+    if config.getoption("--smoke") and config.getoption("--production"):
+        return  # production_rules.py makes that selection.
     if config.getoption("--smoke"):
         check_smoke_tests_exist(items)
     elif not config.getoption("--slow"):

@@ -101,6 +101,7 @@ class Rest:
         self.base = f"{catalog_uri(server)}/v1"
         self.session = requests.Session()
         self.session.trust_env = False
+        self.session.verify = str(server.ca_file) if server.ca_file else True
         token = caller if isinstance(caller, str) else self.token_for(caller or server)
         self.session.headers["Authorization"] = f"Bearer {token}"
 

@@ -12,7 +12,7 @@ class Firn:
     """Runs commands against `server`. Its credential comes by the environment unless `environment` replaces that."""
 
     def __init__(self, server, environment=None):
-        self.server = server
+        self.server = server = getattr(server, "administrator", server)
         self.environment = environment if environment is not None else {
             "FIRN_ROOT_USER": server.access_key, "FIRN_ROOT_PASSWORD": server.secret_key}
 

@@ -107,6 +107,7 @@ def root(server):
     """The server's root key. An Identity is returned as it is, so the functions below accept both."""
     if isinstance(server, Identity):
         return server
+    server = getattr(server, "administrator", server)
     known = vars(server).get("root_identity")
     if known is None or known.server is not server or known.secret_key != server.secret_key:
         known = Identity(server, server.access_key, server.secret_key, arn=f"arn:aws:iam::{DEFAULT_ACCOUNT}:root")

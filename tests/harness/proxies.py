@@ -82,6 +82,17 @@ def command_and_files(name, folder):
     return [install(name), "--configFile=traefik.yaml"], {"traefik.yaml": static, "firn.yaml": routes}
 
 
+def haproxy_with_tls(port, nodes):
+    """The manual's configuration with its lines for TLS, and a `server` line for each node."""
+    text, with_tls = from_manual("haproxy")
+    bind, server = with_tls.splitlines()
+    servers = [
+        server.replace("node1 127.0.0.1:9000", f"node{node.number} {node.host}:{node.port}") for node in nodes
+    ]
+    text = re.sub(r"(?m)^ +bind .*$", bind.replace(":8080", f"127.0.0.1:{port}"), text)
+    return re.sub(r"(?m)^ +server .*$", "\n".join(servers), text)
+
+
 @contextlib.contextmanager
 def proxy(name, server, folder, port=None, http_block=None):
     """Yields an object with the proxy's address and the `client` and `wire` of a server. `http_block` is for nginx."""
@@ -91,6 +102,13 @@ def proxy(name, server, folder, port=None, http_block=None):
     for file, text in files.items():
         text = re.sub(r":?\b8080\b", f"127.0.0.1:{front.port}", text.replace(":9000", f":{server.port}"))
         (folder / file).write_text(text)
+    with running(name, command, folder, front):
+        yield front
+
+
+@contextlib.contextmanager
+def running(name, command, folder, front):
+    """Runs a proxy whose files are in `folder`, and waits until a server is ready behind `front`."""
     libraries = os.pathsep.join(map(str, FOLDER.glob("haproxy/usr/lib/*-linux-gnu"))) if name == "haproxy" else ""
     log = folder / "proxy.log"
     with open(log, "wb") as output:
@@ -102,7 +120,7 @@ def proxy(name, server, folder, port=None, http_block=None):
         while front.health("/firn/health/ready") != 200:
             assert process.poll() is None and time.monotonic() < deadline, log.read_text()
             time.sleep(0.05)
-        yield front
+        yield
     finally:
         process.kill()
         process.wait()

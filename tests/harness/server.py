@@ -117,6 +117,11 @@ class FirnServer:
     def endpoint(self):
         return f"{self.scheme}://{self.host}:{self.port}"
 
+    @property
+    def administrator(self):
+        """The same server with its root key. It differs only in the production profile."""
+        return self
+
     def with_console(self):
         """From its next start on, it serves the web console at `console_url`."""
         while (port := free_port()) == self.port:

@@ -1,0 +1,124 @@
+"""The production profile: four nodes 1 ms apart behind HAProxy, with TLS from a private CA, and a narrow key."""
+
+import contextlib
+import os
+import pathlib
+import ssl
+import uuid
+
+from harness import encryption, proxies
+from harness.catalog import SCHEMA, Rest
+from harness.certificates import Authority
+from harness.cluster import Cluster
+from harness.firn import Firn
+from harness.identities import make_user
+from harness.server import FirnServer
+
+# The variables of "A private CA" in docs/tables/engines.md.
+TRUST_VARIABLES = ("REQUESTS_CA_BUNDLE", "SSL_CERT_FILE", "AWS_CA_BUNDLE")
+NEIGHBOUR_BUCKET = "neighbour"
+NEIGHBOUR_NAMESPACE, NEIGHBOUR_TABLE = "hr", "salaries"
+
+
+@contextlib.contextmanager
+def trusted_authority(folder):
+    """Yields a new CA, which this process and its children trust beside the system's."""
+    authority = Authority(folder)
+    bundle = authority.folder / "bundle.crt"
+    system = ssl.get_default_verify_paths().cafile
+    bundle.write_text((pathlib.Path(system).read_text() if system else "") + "\n" + authority.file.read_text())
+    before = {name: os.environ.get(name) for name in TRUST_VARIABLES}
+    os.environ.update(dict.fromkeys(TRUST_VARIABLES, str(bundle)))
+    try:
+        yield authority
+    finally:
+        for name, value in before.items():
+            if value is None:
+                del os.environ[name]
+            else:
+                os.environ[name] = value
+
+
+class Front(FirnServer):
+    """The load balancer with one key, in the place of a server. It has no process and no drives."""
+
+    def __init__(self, site, credentials, port=None):
+        super().__init__(site.root, credentials=credentials, scheme="https", ca_file=site.authority.file)
+        self.site, self.port, self.drives = site, port or self.port, []
+
+    @property
+    def administrator(self):
+        return self.site.administrator
+
+    def log_text(self):
+        return "".join(node.log_text() for node in self.site.cluster.nodes)
+
+    def status(self):
+        return FirnServer.status(self.administrator)
+
+
+class ProductionSite:
+    """`administrator` has the root key. `client_side` has the key of `user`, whose only rights are its grants."""
+
+    def __init__(self, root, authority, flags=(), environment=None):
+        self.root, self.authority = pathlib.Path(root), authority
+        self.cluster = Cluster(self.root, authority=authority, rtt_ms=1)
+        self.administrator = Front(self, (self.cluster.access_key, self.cluster.secret_key))
+        for node in self.cluster.nodes:
+            node.flags += ["--trusted-proxies", "127.0.0.1", "--server-url", self.administrator.endpoint, *flags]
+            node.environment |= encryption.master_keys() | (environment or {})
+        self.firn = Firn(self.administrator)
+        self.stack = contextlib.ExitStack()
+        self.stack.callback(self.cluster.close)
+
+    def start(self):
+        self.cluster.start(seconds=180)
+        self.start_load_balancer()
+        self.s3 = self.administrator.client()
+        self.user = make_user(self.administrator)
+        self.client_side = self.front_of(self.user)
+        self.make_bucket(NEIGHBOUR_BUCKET)
+        self.s3.put_object(Bucket=NEIGHBOUR_BUCKET, Key="secret", Body=b"the neighbour's")
+        return self
+
+    def start_load_balancer(self):
+        certificate, key = self.authority.issue(f"proxy-{self.administrator.port}")
+        (self.root / "proxy.pem").write_text(certificate.read_text() + key.read_text())
+        (self.root / "ca.crt").write_text(self.authority.file.read_text())
+        (self.root / "haproxy.cfg").write_text(proxies.haproxy_with_tls(self.administrator.port, self.cluster.nodes))
+        command, _ = proxies.command_and_files("haproxy", self.root)
+        self.stack.enter_context(proxies.running("haproxy", command, self.root, self.administrator))
+
+    def close(self):
+        self.stack.close()
+
+    def front_of(self, user):
+        """The load balancer with that user's key."""
+        return Front(self, (user.access_key, user.secret_key), self.administrator.port)
+
+    def make_bucket(self, name=None, versioned=True, encrypted=True, managed=True):
+        """A bucket in which nobody has a right yet."""
+        name = name or f"t-{uuid.uuid4().hex[:20]}"
+        self.s3.create_bucket(Bucket=name)
+        if versioned:
+            self.s3.put_bucket_versioning(Bucket=name, VersioningConfiguration={"Status": "Enabled"})
+        if encrypted:
+            encryption.set_default(self.s3, name)
+        if managed:
+            self.firn.text("table", "policy", name, "--managed")
+        return name
+
+    def add_neighbour(self, warehouse):
+        """Another team's namespace and table."""
+        rest = Rest(self.administrator, warehouse)
+        rest.create_namespace(NEIGHBOUR_NAMESPACE)
+        rest.ok("POST", f"namespaces/{NEIGHBOUR_NAMESPACE}/tables", {"name": NEIGHBOUR_TABLE, "schema": SCHEMA})
+
+    def grant(self, level, target, user=None):
+        self.firn.text("grant", level, target, "--user", (user or self.user).name)
+
+    def revoke_all(self):
+        """Takes every right from `user`."""
+        iam, name = self.administrator.root_identity.iam, self.user.name
+        for policy in iam.list_user_policies(UserName=name)["PolicyNames"]:
+            iam.delete_user_policy(UserName=name, PolicyName=policy)
