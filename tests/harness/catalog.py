@@ -45,9 +45,12 @@ def duckdb_session(server, warehouse):
     db.execute("set autoinstall_known_extensions = false; set threads = 2")
     for extension in ("httpfs", "parquet", "avro", "iceberg"):
         db.execute(f"load {extension}")
+    if server.ca_file:
+        db.execute(f"set ca_cert_file = '{server.ca_file}'; set enable_server_cert_verification = true")
     db.execute(
         f"create secret (type s3, key_id '{server.access_key}', secret '{server.secret_key}', "
-        f"region 'us-east-1', endpoint '{server.host}:{server.port}', url_style 'path', use_ssl false)"
+        f"region 'us-east-1', endpoint '{server.host}:{server.port}', url_style 'path', "
+        f"use_ssl {server.scheme == 'https'})"
     )
     db.execute(
         f"attach '{warehouse}' as lake (type iceberg, endpoint '{catalog_uri(server)}', "
