@@ -59,17 +59,19 @@ Result<CallerCredential> CatalogSignature::verify(std::string_view body_sha256) 
     append_string_to_sign(to_sign, claim_.time, claim_.scope.text, canonical_request);
     return equal_in_constant_time(sign(key, to_sign), claim_.signature);
   };
-  // The canonical form of the encoded path is the path encoded twice.
+  const std::string hash = to_hex(body_sha256);
+  const auto is_signed_with = [this, &hash, &matches](std::string_view canonical_path) {
+    RequestToSign request = *request_;
+    request.raw_path = canonical_path;
+    std::string canonical;
+    return append_canonical_request(canonical, request, claim_.signed_headers, hash, PathSpelling::as_sent) &&
+           (matches(canonical) || any_signed_variant(request, claim_.signed_headers, {.text = hash}, matches));
+  };
+  // AWS signs the path encoded twice, and for the service s3 encoded once. Clients use both rules with that service.
   std::string encoded_again;
   append_percent_encoded(encoded_again, request_->raw_path, "/");
-  RequestToSign request = *request_;
-  request.raw_path = encoded_again;
-
-  const std::string hash = to_hex(body_sha256);
-  std::string canonical;
   const bool right =
-      append_canonical_request(canonical, request, claim_.signed_headers, hash, PathSpelling::as_sent) &&
-      (matches(canonical) || any_signed_variant(request, claim_.signed_headers, {.text = hash}, matches));
+      is_signed_with(encoded_again) || (claim_.scope.service == "s3" && is_signed_with(request_->raw_path));
   if (!credential_) return Errc::invalid_access_key_id;
   if (!right) return Errc::signature_does_not_match;
   return CallerCredential{credential_, std::string(claim_.token)};
