@@ -80,6 +80,29 @@ def test_a_grant_lists_only_the_namespaces_with_a_right(bucket, admin, engine):
     assert listed(engine("db", policy=allow("s3tables:ListNamespaces"))) == ["db", "hr", "ops"]
 
 
+def test_the_parent_of_a_granted_namespace_can_be_listed_while_it_is_empty(server, bucket, admin, engine):
+    for levels in (("org",), ("org", "eu"), ("org", "us")):
+        admin.create_namespace(*levels)
+    rest = engine("org.eu.*")
+    assert rest.ok("GET", "namespaces/org/tables") == admin.ok("GET", "namespaces/org/tables")
+    by_hand = engine(policy=allow("s3tables:GetNamespace"))
+    for other in (engine("org.eu.*", policy=deny("s3tables:ListTables")), engine("db"), by_hand):
+        assert outcome(other, "namespaces/org/tables") == "ForbiddenException"
+    assert outcome(rest, "namespaces/org%1Fus/tables") == "ForbiddenException"
+    admin.ok("POST", "namespaces/org/tables", {"name": "t", "schema": SCHEMA})
+    assert outcome(rest, "namespaces/org/tables") == "ForbiddenException"
+    assert rest.ok("GET", "namespaces/org/views")["identifiers"] == []
+
+
+@pytest.mark.parametrize("service, status", [("s3", 200), ("s3tables", 401)])
+def test_only_the_service_s3_signs_a_path_that_is_encoded_once(server, bucket, admin, service, status):
+    admin.create_namespace("db", "a b")
+    wire = server.wire()
+    wire.signer.service = service
+    assert wire.get(f"/_iceberg/v1/{bucket}/namespaces/db").status == 200
+    assert wire.get(f"/_iceberg/v1/{bucket}/namespaces/db\x1fa b").status == status
+
+
 def test_a_policy_that_is_only_named_like_a_grant_lists_all(server, bucket, admin):
     user = make_user(server)
     root(server).iam.put_user_policy(UserName=user.name, PolicyName="grant-analysts",

@@ -294,6 +294,9 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
   auto warehouse = co_await gateway::find_authorized_bucket(store_, request, route);
   if (!allowed && (!warehouse || allowed.code() != Errc::access_denied)) co_return allowed.error();
   CO_TRY_LET(call.caller.warehouse, std::move(warehouse));
+  if (!allowed && (co_await rest::is_empty_parent(call)).value_or(false)) {
+    co_return json_response({{"identifiers", json::array()}, {"next-page-token", nullptr}});
+  }
   if (!allowed) co_return co_await rest::absence_or_denial(call, allowed.error());
   // Exactly the routes that change the catalog have a `replay`.
   if (row.replay) CO_TRY(co_await metadata::check_writable(call.client, call.caller.warehouse));

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/try.h"
 #include "firn/gateway/decision_causes.h"
 #include "firn/iceberg/namespaces.h"
 #include "outcomes.h"
@@ -26,6 +27,18 @@ boost::asio::awaitable<Error> absence_or_denial(const Call& call, Error denial) 
     co_return call.name.name.empty() ? missing(call.name.levels) : missing(call.kind, call.name);
   }
   co_return denial;
+}
+
+Task<bool> is_empty_parent(const Call& call) {
+  constexpr std::string_view kOpen = "s3tables:GetNamespace";
+  if (call.action != "s3tables:ListTables" || gateway::was_denied_explicitly(call.request)) co_return false;
+  const std::string name = resource_name(call.name);
+  const gateway::Resource resource{.bucket = call.caller.warehouse.name, .name = name};
+  if (!call.request.access->check_policies(kOpen, resource)) co_return false;
+  if (!gateway::depends_on_grants(call.request, kOpen, resource)) co_return false;
+  const NameQuery query{.parent = call.name.levels, .kind = call.kind, .limit = 1};
+  CO_TRY_LET(const auto page, co_await list_names(call.client, call.caller, query));
+  co_return page.rows.empty() && !page.truncated;
 }
 
 bool lists_only_own_namespaces(const Call& call) {

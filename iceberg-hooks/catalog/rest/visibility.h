@@ -10,6 +10,10 @@ namespace firn::iceberg::rest {
 /// the caller may list the parent of its first missing level. Otherwise, and after an explicit Deny, it is `denial`.
 boost::asio::awaitable<Error> absence_or_denial(const Call& call, Error denial);
 
+/// Whether a denied listing of tables or views may be answered as empty: it is empty, and a grant shows the namespace
+/// as a parent of its target.
+Task<bool> is_empty_parent(const Call& call);
+
 /// Whether a listing of the namespaces in `call.name` shows only those that `has_right_in` accepts. That holds if only
 /// `firn grant` allows the listing. Any other policy that allows it shows all names.
 bool lists_only_own_namespaces(const Call& call);
