@@ -1,9 +1,12 @@
 """The production profile: four nodes 1 ms apart behind HAProxy, with TLS from a private CA, and a narrow key."""
 
 import contextlib
+import importlib
 import os
 import pathlib
 import ssl
+import tempfile
+import unittest.mock
 import uuid
 
 from harness import encryption, proxies
@@ -20,15 +23,27 @@ NEIGHBOUR_BUCKET = "neighbour"
 NEIGHBOUR_NAMESPACE, NEIGHBOUR_TABLE = "hr", "salaries"
 
 
+def bundle_for_pyarrow():
+    """A temporary copy of the system's CAs. PyArrow takes the path from SSL_CERT_FILE, but only on its first import."""
+    system = ssl.get_default_verify_paths().cafile
+    bundle = tempfile.NamedTemporaryFile(suffix=".crt", buffering=0)
+    bundle.write(pathlib.Path(system).read_bytes() if system else b"")
+    with unittest.mock.patch.dict(os.environ, SSL_CERT_FILE=bundle.name):
+        importlib.import_module("pyarrow.fs")
+    return bundle
+
+
+# conftest.py imports this module before any that uses PyArrow.
+BUNDLE = bundle_for_pyarrow()
+
+
 @contextlib.contextmanager
 def trusted_authority(folder):
     """Yields a new CA, which this process and its children trust beside the system's."""
     authority = Authority(folder)
-    bundle = authority.folder / "bundle.crt"
-    system = ssl.get_default_verify_paths().cafile
-    bundle.write_text((pathlib.Path(system).read_text() if system else "") + "\n" + authority.file.read_text())
+    BUNDLE.write(b"\n" + authority.file.read_bytes())
     before = {name: os.environ.get(name) for name in TRUST_VARIABLES}
-    os.environ.update(dict.fromkeys(TRUST_VARIABLES, str(bundle)))
+    os.environ.update(dict.fromkeys(TRUST_VARIABLES, BUNDLE.name))
     try:
         yield authority
     finally:
