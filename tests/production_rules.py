@@ -93,6 +93,7 @@ def pytest_collection_modifyitems(config, items):
 
 def reset_rights(site, item):
     site.revoke_all()
+    site.granted_bucket = functools.partial(granted_bucket, site, item)
     if "operator" in item.stash.get(RULES_OF_TEST, {}):
         iam(site.administrator).put_user_policy(
             UserName=site.user.name, PolicyName="operator", PolicyDocument=document(allow("*"))
@@ -137,7 +138,8 @@ def make_site(request, tmp_path, private_ca):
     def make(name="site", **options):
         made.append(site := ProductionSite(tmp_path / name, private_ca, **options))
         request.node.servers = [*getattr(request.node, "servers", []), *site.cluster.nodes]
-        return site.start()
+        reset_rights(site.start(), request.node)
+        return site
 
     yield make
     for site in made:
@@ -147,9 +149,13 @@ def make_site(request, tmp_path, private_ca):
 
 @pytest.fixture
 def production_bucket(request, production):
+    return granted_bucket(production, request.node)
+
+
+def granted_bucket(production, item):
     """A bucket of the test's own, with the grants that the rules give it."""
-    rules = request.node.stash.get(RULES_OF_TEST, {})
-    has_tables = request.node.nodeid.partition("/")[0] in TABLE_FOLDERS
+    rules = item.stash.get(RULES_OF_TEST, {})
+    has_tables = item.nodeid.partition("/")[0] in TABLE_FOLDERS
     name = production.make_bucket(
         versioned="unversioned" not in rules,
         encrypted="unencrypted" not in rules,

@@ -2,6 +2,7 @@
 
 import time
 import urllib.parse
+import uuid
 
 import duckdb
 import duckdb_ext
@@ -93,6 +94,17 @@ def failure(response):
     error = response.json()["error"]
     assert error["code"] == response.status_code and error["message"], error
     return response.status_code, error["type"]
+
+
+def new_warehouse(server):
+    """A new bucket with the namespace `db`. In the production profile, it is like the fixture `bucket`."""
+    if hasattr(server, "site"):
+        warehouse = server.site.granted_bucket()
+    else:
+        warehouse = f"t-{uuid.uuid4().hex[:20]}"
+        assert server.wire().put(f"/{warehouse}").status == 200
+    Rest(server, warehouse).create_namespace("db")
+    return warehouse
 
 
 class Rest:

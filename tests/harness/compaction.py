@@ -2,12 +2,11 @@
 
 import base64
 import os
-import uuid
 from collections.abc import Iterable
 from typing import Any
 
 from harness import avro_files
-from harness.catalog import Rest
+from harness.catalog import new_warehouse
 from harness.manifest_schemas import ADDED, DATA, DELETED, EQUALITY_DELETES, EXISTING, POSITION_DELETES
 from harness.server import FirnServer
 from harness.table_writer import TableWriter
@@ -17,10 +16,7 @@ Row = dict[str, Any]
 
 def new_table(server: FirnServer, format_version: int = 2, **options: Any) -> Any:
     """In a warehouse of its own."""
-    warehouse = f"t-{uuid.uuid4().hex[:20]}"
-    assert server.wire().put(f"/{warehouse}").status == 200
-    Rest(server, warehouse).create_namespace("db")
-    return TableWriter(server, warehouse).create(format_version, **options)
+    return TableWriter(server, new_warehouse(server)).create(format_version, **options)
 
 
 def rows(ids: Iterable[int], region: str = "a", value: str = "old") -> list[Row]:

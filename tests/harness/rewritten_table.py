@@ -104,8 +104,8 @@ class RewrittenTable(TableWriter):
         report = self.compact()
         assert report["skipped"], report
         assert {file.path for file in self.files()} == {file.path for file in self.files_at(head)}
-        keys = [entry["Key"] for entry in self.server.client().list_objects_v2(Bucket=self.warehouse)["Contents"]]
-        assert not [key for key in keys if "/data/firn-" in key]
+        listed = self.server.client().list_objects_v2(Bucket=self.warehouse, Prefix="db/")["Contents"]
+        assert not [entry for entry in listed if "/data/firn-" in entry["Key"]]
         return " ".join(report["skipped"])
 
     def parquet(self, file):

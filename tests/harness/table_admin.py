@@ -129,7 +129,8 @@ class TableCli(TableAdmin):
             flag = "--" + name.replace("_", "-")
             if value is not False:
                 words += [flag] if value is True else [flag, str(value)]
-        done = Firn(self.server).run("table", *words, "--json", seconds=self.seconds)
+        key = {"AWS_ACCESS_KEY_ID": self.server.access_key, "AWS_SECRET_ACCESS_KEY": self.server.secret_key}
+        done = Firn(self.server, key).run("table", *words, "--json", seconds=self.seconds)
         result: Json = json.loads(done.stdout)
         assert "outcome" in result and done.returncode == (result["outcome"] == "failed"), done
         return result
