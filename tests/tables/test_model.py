@@ -5,9 +5,9 @@ import os
 from harness.table_trial import TableTrial
 
 
-def test_a_table_agrees_with_its_model(make_server, rng, full):
+def test_a_table_agrees_with_its_model(make_server, rng, full, step_divisor):
     """FIRN_TABLE_MODEL_STEPS replaces the number of steps."""
-    steps = int(os.environ.get("FIRN_TABLE_MODEL_STEPS", 100_000 if full else 800))
+    steps = int(os.environ.get("FIRN_TABLE_MODEL_STEPS", 100_000 // step_divisor if full else 800))
     totals = TableTrial([make_server().start()], rng, steps_per_crash=500 if full else 150).run(steps)
     print(*(f"{name}: {count}" for name, count in sorted(totals.items()) if count), sep="\n")
     assert totals["compact delete_files_converted"] and totals["plans that pruned"]

@@ -13,12 +13,12 @@ def print_counts(title, counts):
     print(f"{title}: {counts.total()}", *(f"  {name}: {count}" for name, count in sorted(counts.items())), sep="\n")
 
 
-def test_a_managed_table_agrees_with_its_twin(make_server, tmp_path, rng, seed, full):
+def test_a_managed_table_agrees_with_its_twin(make_server, tmp_path, rng, seed, full, step_divisor):
     """FIRN_TABLE_TWIN_STEPS replaces the least number of steps."""
     pair = Pair(make_server, tmp_path)
     print(f"seed: {seed}")
     try:
-        run_script(pair, rng, int(os.environ.get("FIRN_TABLE_TWIN_STEPS", 10_000 if full else 0)))
+        run_script(pair, rng, int(os.environ.get("FIRN_TABLE_TWIN_STEPS", 10_000 // step_divisor if full else 0)))
     finally:
         (journal := tmp_path / "steps.txt").write_text("\n".join(pair.journal))
         print_counts("steps", pair.steps)

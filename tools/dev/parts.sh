@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154  # ./dev and tests.sh set the variables that are not set here.
-# The parts that parts.txt lists, and the commands `part` and `release-check` of ./dev. Sourced by tests.sh.
+# The parts that parts.txt lists, and the commands `part`, `soak` and `release-check` of ./dev. Sourced by tests.sh.
 
 part=     # The name of the part that is running.
 shipped=  # The unpacked tarball. Without it, the parts test the source build.
@@ -56,8 +56,8 @@ build_units() {
 # python_shard [pytest arguments]: this shard's share of the tests.
 python_shard() { run_python_tests --shard "$shard/$shards" ${brief:+--sample 3} "$@"; }
 
-# short_form [pytest arguments]: without the tests that the parts `upgrade` and `engines` run.
-short_form() { python_shard -m "not upgrade and not engines" "$@"; }
+# short_form [pytest arguments]: without the tests that the parts `upgrade`, `engines` and `whole-tree` run.
+short_form() { python_shard -m "not upgrade and not engines and not whole_tree" "$@"; }
 
 # long_form [pytest arguments]: the tests that have a long form. Other parts run the rest.
 # One long test can take most of an hour, so a brief run takes the short forms.
@@ -70,11 +70,14 @@ long_form() {
 part_files() { check "$root/dev" dist ${CHART_IMAGE:+--chart-image "$CHART_IMAGE"}; }
 part_files-arm64() { check "$root/dev" dist --arch arm64; }
 
+part_whole-tree() { python_shard "${side_by_side[@]}" -m whole_tree; }
 part_features() { short_form "${two_per_core[@]}" "${smoke[@]}" "${feature_folders[@]}"; }
 part_faults() { short_form "${side_by_side[@]}" fault; }
 part_cluster() { short_form "${side_by_side[@]}" cluster; }
 part_slow() { short_form "${side_by_side[@]}" --slow "${feature_folders[@]}" deploy; }
 part_engines() { python_shard --whole-files --engines -m "engines and not upgrade"; }
+part_production() { short_form "${side_by_side[@]}" --production "${production_tests[@]}"; }
+part_production-engines() { python_shard --whole-files --engines --production -m "engines and not upgrade"; }
 part_kubernetes() { long_form -m "" --whole-files kubernetes; }
 
 part_deploy() {
@@ -160,9 +163,8 @@ part_long-procedures() {
 
 # Each shard runs both tests with a share of their steps.
 part_long-table-model() {
-  local steps=$((100000 / shards)) twin_steps=$((10000 / shards))
-  FIRN_TABLE_MODEL_STEPS=$(amount $steps 800) FIRN_TABLE_TWIN_STEPS=$(amount $twin_steps 0) shard=1 shards=1 \
-    long_form tables/test_model.py tables/test_twin.py
+  local divisor=$shards
+  shard=1 shards=1 long_form --divide-steps "$divisor" tables/test_model.py tables/test_twin.py
 }
 
 part_long-objects() { long_form --deselect tables/test_model.py --deselect tables/test_twin.py s3 compat tables engines; }
@@ -176,7 +178,7 @@ part_long-cluster() { long_form cluster; }
 # run_part NAME: counts a failure instead of returning it.
 run_part() {
   local part=$1 needs need
-  needs=$(awk -v name="$part" '$1 == name {print $4}' tools/dev/parts.txt)
+  needs=$(awk -v name="$part" '/^[a-z]/ && $1 == name {print $6}' tools/dev/parts.txt)
   [ -n "$needs" ] || die "tools/dev/parts.txt has no part '$part'"
   for need in ${needs//[,-]/ }; do
     prepare "$need" || { count_failure "$part needs: $need" && return 0; }
@@ -186,7 +188,7 @@ run_part() {
 
 run_tier() {
   local names name
-  mapfile -t names < <(awk -v tier="$1" '!/^#/ && $3 == tier {print $1}' tools/dev/parts.txt)
+  mapfile -t names < <(awk -v tier="$1" '/^[a-z]/ && $3 == tier {print $1}' tools/dev/parts.txt)
   prepare_tools
   for name in "${names[@]}"; do run_part "$name"; done
 }
@@ -216,4 +218,9 @@ cmd_part() {
 cmd_release-check() {
   [ -x /usr/bin/python3 ] || ensure_packages build
   exec /usr/bin/python3 -B tools/dev/release_check.py "$@"
+}
+
+cmd_soak() {
+  [ -x /usr/bin/python3 ] || ensure_packages build
+  exec /usr/bin/python3 -B tools/dev/soak.py "$@"
 }

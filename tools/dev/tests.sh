@@ -13,9 +13,11 @@ two_per_core=("${side_by_side[@]}" --workers-per-core 2)
 # A test that hangs fails with its name and stacks. The longest one takes about a minute.
 smoke=(--smoke --timeout 900)
 feature_folders=(s3 compat tables lifecycle sites identity console monitoring upgrade procedures)
+guide_tests=(tests/deploy/test_guides_*.py)
+production_tests=(s3 compat tables identity "${guide_tests[@]#tests/}")
 
 run_unit_tests() {  # run_unit_tests PRESET [ctest arguments]
-  local preset=$1 report=$root/build/ctest.xml cases=$root/build/$1/tests/reports
+  local preset=$1 report=$results/ctest.xml cases=$root/build/$1/tests/reports
   shift
   rm -rf "$report" "$cases"
   # ctest counts an entry as one test. The cases are counted from the reports that the entries write.
@@ -44,7 +46,7 @@ run_python_tests() {  # run_python_tests [pytest arguments]
   rm -f "$report"
   mkdir -p "$drives"
   (cd tests && FIRND=$(tested_firnd) "$venv/bin/python" -m pytest -q --junitxml="$report" \
-    --basetemp="$drives" "$@") || status=$?
+    --basetemp="$drives" ${FIRN_TRACE_INPUTS:+-p trace_inputs} "$@") || status=$?
   [ "$status" != 5 ] || [ -n "${part:-}" ] || return 0  # No test has that name. In a part, that is a failure.
   [ ! -f "$report" ] || count_junit "$report"
   # An interrupted run may have reported no failed test.
@@ -52,7 +54,7 @@ run_python_tests() {  # run_python_tests [pytest arguments]
 }
 
 run_cases() {  # run_cases BINARY FILTER: without ctest's timeout
-  local report=$root/build/cases.xml status=0
+  local report=$results/cases.xml status=0
   rm -f "$report"
   "build/$unit_preset/tests/$1" --gtest_brief=1 --gtest_filter="$2" --gtest_output="xml:$report" || status=$?
   [ ! -f "$report" ] || count_junit "$report"
@@ -68,7 +70,7 @@ require() {
 }
 
 build_programs() {
-  cmake --preset release -DFIRN_TESTS=ON >&2 &&
+  flock build/.lock cmake --preset release -DFIRN_TESTS=ON >&2 &&
     "$tools_venv/bin/python" tools/dev/unity_names.py build/release &&
     build_preset release firnd firn firn-table-worker
 }
@@ -163,6 +165,16 @@ test_dist() {
   phase "tarball, wheel and image" run_python_tests "$@" dist
 }
 
+# test_production [pytest arguments]: an argument that is a path in tests/ replaces the usual folders.
+test_production() {
+  local argument paths=("${production_tests[@]}") selection=(-m "not engines" "${side_by_side[@]}")
+  for argument; do
+    [ "$argument" != --engines ] || selection=()
+    [[ $argument != */* || ! -e tests/${argument%%::*} ]] || paths=()
+  done
+  run_python_tests --production "${selection[@]}" "$@" "${paths[@]}"
+}
+
 cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full and --seed]]
   local name=${1:-}
   [ $# -eq 0 ] || shift
@@ -170,6 +182,7 @@ cmd_test() {  # test [TIER | NAME [options of tests/conftest.py, such as --full 
     "") test_default ;;
     full) run_tier full ;;
     engines) prepare_programs && phase "$name" run_python_tests --engines -m engines "$@" ;;
+    production) prepare_programs && phase "$name" test_production "$@" ;;
     faults) prepare_programs && phase "$name" run_python_tests --full "$@" -m "not engines" fault cluster lifecycle sites identity console monitoring procedures s3/test_limits.py ;;
     dist) prepare_programs && test_dist "$@" ;;
     optimized)
