@@ -71,7 +71,7 @@ def check_smoke_tests_exist(items):
 
 
 def pytest_collection_modifyitems(config, items):
-    if config.getoption("--smoke") and config.getoption("--production"):
+    if config.getoption("--smoke") and config.getoption("--production", False):
         return  # production_rules.py makes that selection.
     if config.getoption("--smoke"):
         check_smoke_tests_exist(items)
