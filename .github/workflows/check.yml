@@ -6,7 +6,7 @@ on:
   workflow_call:
     inputs:
       parts:
-        description: Parts or tiers, separated by spaces. The default is all parts.
+        description: Parts or tiers, separated by spaces. The default is the gate, and the soak shards that are due.
         type: string
         default: ""
 
@@ -99,6 +99,13 @@ jobs:
         with:
           name: files
           path: build
+      - name: Keep the programs of the earlier releases
+        if: matrix.part == 'upgrade'
+        uses: actions/cache@5a3ec84eff668545956fd18022155c47e93e2684  # v4.2.3
+        with:
+          path: ~/.cache/firn/earlier
+          key: earlier-debian-12-${{ hashFiles('dev') }}
+          restore-keys: earlier-debian-12-
       - name: Check that the files are those of this commit
         run: ./dev release-check --status files files-arm64
       - name: Test

@@ -36,6 +36,7 @@ jobs:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262  # v4.4.0
         with:
           persist-credentials: false
+          fetch-depth: 0  # tests/soak.txt names earlier commits.
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093  # v4.3.0
         with:
           name: files
@@ -45,7 +46,7 @@ jobs:
           pattern: record-*
           merge-multiple: true
           path: build/release-check/records
-      - name: Check that every part has passed on this commit and with these files
+      - name: Check that the gate has passed with these files, and that no soak shard is due
         run: ./dev release-check --status
       - name: Check that the tag is the version of the programs and the chart
         if: github.event_name == 'push'

@@ -43,9 +43,9 @@ def test_the_parts_depend_on_the_files_that_they_use(tree):
 
     def users(path):
         assert path in tree.files
-        return {row for row in gate if path in inputs[row]} - {"whole-tree", "lint"}
+        return {row for row in gate if path in inputs[row]} - {"whole-tree"}
 
-    assert users("base/include/firn/base/errc.h") == gate.keys() - {"whole-tree", "lint"}
+    assert users("base/include/firn/base/errc.h") == gate.keys() - {"whole-tree"}
     assert users("docs/architecture.md") == {"files", "files-arm64"}
     assert users("docs/s3-compatibility.md") == {"files", "files-arm64", "unit"}
     assert users("tests/fault/test_kill.py") == {"faults"}

@@ -77,8 +77,11 @@ part_cluster() { short_form "${side_by_side[@]}" cluster; }
 part_slow() { short_form "${side_by_side[@]}" --slow "${feature_folders[@]}" deploy; }
 part_engines() { python_shard --whole-files --engines -m "engines and not upgrade"; }
 part_production() { short_form "${side_by_side[@]}" --production "${production_tests[@]}"; }
-part_production-engines() { python_shard --whole-files --engines --production -m "engines and not upgrade"; }
 part_kubernetes() { long_form -m "" --whole-files kubernetes; }
+
+part_production-engines() {
+  python_shard --whole-files --engines --production -m "engines and not upgrade" engines "${production_tests[@]}"
+}
 
 part_deploy() {
   # This test needs Docker. test_examples.py checks the same file with conda-forge's Compose, in the part `engines`.
