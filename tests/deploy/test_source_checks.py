@@ -100,6 +100,14 @@ def test_a_finding_is_reported_in_any_source_of_a_batch(checkout, faulty):
     assert "checking 1 sources" in checkout.tidy()
 
 
+def test_modified_sources_are_read_in_a_batch_and_added_ones_alone(checkout):
+    declares, uses = "int declared();\n", "int used() { return declared(); }\n"
+    checkout.commit({"declares.cpp": "\n", "uses.cpp": "\n"})
+    checkout.commit({"declares.cpp": declares})
+    checkout.commit({"uses.cpp": uses, "new_declares.cpp": declares, "new_uses.cpp": uses})
+    assert checkout.files_with_findings("--commits", 2) == {"new_uses.cpp"}
+
+
 def test_sources_that_only_compile_apart_pass(checkout):
     checkout.commit({"a.cpp": "static int same = 1;\n", "b.cpp": "static long same = 2;\n"})
     assert " 0 faults" in checkout.tidy()

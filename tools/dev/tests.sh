@@ -129,6 +129,7 @@ test_default() {
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
   phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" "${smoke[@]}" -m "not engines" "${feature_folders[@]}"
+  phase "production profile" run_python_tests "${side_by_side[@]}" "${smoke[@]}" --production -m "not engines" s3 tables
   join_background $checks build/compile-checks.log
   # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
@@ -167,10 +168,11 @@ test_dist() {
 
 # test_production [pytest arguments]: an argument that is a path in tests/ replaces the usual folders.
 test_production() {
-  local argument paths=("${production_tests[@]}") selection=(-m "not engines" "${side_by_side[@]}")
+  local argument previous='' paths=("${production_tests[@]}") selection=(-m "not engines" "${side_by_side[@]}")
   for argument; do
     [ "$argument" != --engines ] || selection=()
-    [[ $argument != */* || ! -e tests/${argument%%::*} ]] || paths=()
+    [[ $previous == -[km] || ! -e tests/${argument%%::*} ]] || paths=()
+    previous=$argument
   done
   run_python_tests --production "${selection[@]}" "$@" "${paths[@]}"
 }

@@ -196,11 +196,11 @@ def sources_for(paths, sources, chosen):
 
 
 def recent_sources(sources, commits, modified_max):
-    """The sources to check, and how many modified ones exceed the limit. Sources that have passed do not count."""
+    """The added sources, the modified ones to check, and how many exceed the limit. Those that passed do not count."""
     changes = recent_changes(ROOT, commits)
     required = sources_for(sorted(changes.required, key=lambda path: path.endswith(".h")), sources, [])
     modified = [source for source in sources_for(changes.modified, sources, required) if not source.has_passed()]
-    return required + modified[:modified_max], len(modified[modified_max:])
+    return required, modified[:modified_max], len(modified[modified_max:])
 
 
 def prune_cache():
@@ -215,15 +215,16 @@ def tidy_faults(paths, arguments):
     known = {str(ROOT / path) for path in paths if not path.startswith("cmake/")}  # There Boost is compiled.
     entries = json.loads((BUILD / "compile_commands.json").read_text())
     sources = {pathlib.Path(entry["file"]): Source(entry) for entry in entries if entry["file"] in known}
-    chosen, left = sources.values(), 0
+    added, others, left = [], sources.values(), 0
     if arguments.commits:
-        chosen, left = recent_sources(sources, arguments.commits, arguments.modified_max)
-    unchecked = [source for source in chosen if not source.has_passed()]
-    print(f"clang-tidy: checking {len(unchecked)} sources; {left} modified sources are left to ./dev test full", flush=True)
-    # Recent sources are read alone, which also finds a missing #include.
-    size = 1 if arguments.commits else BATCH_SOURCES_MAX
+        added, others, left = recent_sources(sources, arguments.commits, arguments.modified_max)
+    added, others = ([source for source in each if not source.has_passed()] for each in (added, others))
+    count = len(added) + len(others)
+    print(f"clang-tidy: checking {count} sources; {left} modified sources are left to ./dev test full", flush=True)
+    # A new source is read alone, which also finds a missing #include.
+    work = batches(others, BATCH_SOURCES_MAX) + batches(added, 1)
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        return [fault for faults in pool.map(tidy, batches(unchecked, size)) for fault in faults]
+        return [fault for faults in pool.map(tidy, work) for fault in faults]
 
 
 def main():
