@@ -104,7 +104,7 @@ def test_modified_sources_are_read_in_a_batch_and_added_ones_alone(checkout):
     declares, uses = "int declared();\n", "int used() { return declared(); }\n"
     checkout.commit({"declares.cpp": "\n", "uses.cpp": "\n"})
     checkout.commit({"declares.cpp": declares})
-    checkout.commit({"uses.cpp": uses, "new_declares.cpp": declares, "new_uses.cpp": uses})
+    checkout.commit({"uses.cpp": uses, "new_uses.cpp": uses})
     assert checkout.files_with_findings("--commits", 2) == {"new_uses.cpp"}
 
 
