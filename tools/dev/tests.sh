@@ -129,7 +129,8 @@ test_default() {
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
   phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" "${smoke[@]}" -m "not engines" "${feature_folders[@]}"
-  phase "production profile" run_python_tests "${side_by_side[@]}" "${smoke[@]}" --production -m "not engines" s3 tables
+  # One worker, because each would start four nodes and collect the tests.
+  phase "production profile" run_python_tests "${smoke[@]}" --production -m "not engines" s3 tables
   join_background $checks build/compile-checks.log
   # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
