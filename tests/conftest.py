@@ -14,7 +14,7 @@ import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
-from harness import seccomp  # noqa: E402
+from harness import encryption, seccomp  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.invariants import WATCH  # noqa: E402
 from harness.network import Unavailable  # noqa: E402
@@ -218,6 +218,15 @@ def server(request, tmp_path_factory):
     code = shared.stop()
     shutil.rmtree(shared.root, ignore_errors=True)
     assert code == 0, f"a clean stop ended with {code}:\n{shared.log_tail()}"
+
+
+@pytest.fixture(scope="module")
+def server_with_keys(request, tmp_path_factory):
+    """A server with master keys that accepts SSE-C."""
+    if request.config.getoption("--production"):
+        yield request.getfixturevalue("production").client_side
+    else:
+        yield from encryption.serve(tmp_path_factory.mktemp("encrypting"), request.session)
 
 
 @pytest.fixture(scope="session")

@@ -29,6 +29,7 @@ RULES = {
     "smoke": "belongs to the short selection, which --smoke runs",
 }
 TABLE_FOLDERS = ("tables", "engines")
+PROFILE_FIXTURES = ("server", "server_with_keys", "production", "make_site")
 RULES_OF_TEST = pytest.StashKey[dict]()
 SITE = pytest.StashKey[ProductionSite]()
 
@@ -65,6 +66,13 @@ def check_entries_match(tests):
                 raise pytest.UsageError(f"{folder}/production.txt names no test with '{entry.name}'")
 
 
+def uses_profile(item):
+    """A module may have a fixture of its own with one of these names."""
+    definitions = item._fixtureinfo.name2fixturedefs
+    used = [definitions[name][-1] for name in PROFILE_FIXTURES if name in definitions]
+    return any(".py" not in fixture.baseid for fixture in used)
+
+
 def pytest_addoption(parser):
     parser.addoption("--production", action="store_true", help="run the tests under the production profile")
 
@@ -81,7 +89,7 @@ def pytest_collection_modifyitems(config, items):
         item.stash[RULES_OF_TEST] = rules = {}
         for entry in entries_of(folder):
             rules.update(entry.rules if entry.matches(name) else {})
-        if {"server", "production", "make_site"}.isdisjoint(item.fixturenames):
+        if not uses_profile(item):
             rules.setdefault("skip", "it needs no server, or starts servers with settings of its own")
         if "skip" in rules:
             item.add_marker(pytest.mark.skip(reason=f"not under the production profile: {rules['skip']}"))

@@ -14,7 +14,7 @@ from harness.catalog import SCHEMA, Rest
 from harness.certificates import Authority
 from harness.cluster import Cluster
 from harness.firn import Firn
-from harness.identities import make_user
+from harness.identities import iam, make_user
 from harness.server import FirnServer
 
 # The variables of "A private CA" in docs/tables/engines.md.
@@ -65,6 +65,12 @@ class Front(FirnServer):
     def administrator(self):
         return self.site.administrator
 
+    def add_bucket(self, name):
+        """The grant is the group's, so it outlasts the test."""
+        self.site.make_bucket(name, managed=False)
+        self.site.firn.text("grant", "write", f"s3://{name}/", "--group", self.site.group)
+        return name
+
     def log_text(self):
         return "".join(node.log_text() for node in self.site.cluster.nodes)
 
@@ -91,6 +97,9 @@ class ProductionSite:
         self.start_load_balancer()
         self.s3 = self.administrator.client()
         self.user = make_user(self.administrator)
+        self.group = self.user.name
+        iam(self.administrator).create_group(GroupName=self.group)
+        iam(self.administrator).add_user_to_group(GroupName=self.group, UserName=self.user.name)
         self.client_side = self.front_of(self.user)
         self.make_bucket(NEIGHBOUR_BUCKET)
         self.s3.put_object(Bucket=NEIGHBOUR_BUCKET, Key="secret", Body=b"the neighbour's")
@@ -133,7 +142,7 @@ class ProductionSite:
         self.firn.text("grant", level, target, "--user", (user or self.user).name)
 
     def revoke_all(self):
-        """Takes every right from `user`."""
-        iam, name = self.administrator.root_identity.iam, self.user.name
-        for policy in iam.list_user_policies(UserName=name)["PolicyNames"]:
-            iam.delete_user_policy(UserName=name, PolicyName=policy)
+        """Takes from `user` every right except those of `Front.add_bucket`."""
+        client, name = iam(self.administrator), self.user.name
+        for policy in client.list_user_policies(UserName=name)["PolicyNames"]:
+            client.delete_user_policy(UserName=name, PolicyName=policy)

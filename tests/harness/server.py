@@ -122,6 +122,11 @@ class FirnServer:
         """The same server with its root key. It differs only in the production profile."""
         return self
 
+    def add_bucket(self, name):
+        """A bucket whose objects this key may read and write, also in later tests."""
+        self.client().create_bucket(Bucket=name)
+        return name
+
     def with_console(self):
         """From its next start on, it serves the web console at `console_url`."""
         while (port := free_port()) == self.port:

@@ -60,13 +60,16 @@ class Wire:
 
     def connect(self):
         if self.endpoint.scheme == "https":
-            context = ssl.create_default_context(cafile=self.ca_file)
             return http.client.HTTPSConnection(self.endpoint.hostname, self.endpoint.port, timeout=self.timeout,
-                                               context=context)
+                                               context=ssl.create_default_context(cafile=self.ca_file))
         return http.client.HTTPConnection(self.endpoint.hostname, self.endpoint.port, timeout=self.timeout)
 
     def socket(self):
-        return socket.create_connection((self.endpoint.hostname, self.endpoint.port), timeout=self.timeout)
+        """A connection for raw HTTP, with TLS if the endpoint has it."""
+        plain = socket.create_connection((self.endpoint.hostname, self.endpoint.port), timeout=self.timeout)
+        if self.endpoint.scheme != "https":
+            return plain
+        return ssl.create_default_context(cafile=self.ca_file).wrap_socket(plain, server_hostname=self.endpoint.hostname)
 
     def request(self, method, path, query=(), headers=None, body=b"", payload=None, sign=True, when=None, host=None,
                 raw_path=None, prepare=None):

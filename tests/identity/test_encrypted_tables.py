@@ -10,8 +10,8 @@ from harness.table_admin import TableAdmin
 
 
 @pytest.fixture(scope="module")
-def server(request, tmp_path_factory):
-    yield from encryption.serve(tmp_path_factory.mktemp("encrypted-tables"), request.session)
+def server(server_with_keys):
+    return server_with_keys
 
 
 @pytest.fixture(scope="module")

@@ -35,8 +35,8 @@ make_tier = tiers.make_tier
 
 
 @pytest.fixture(scope="module")
-def server(request, tmp_path_factory):
-    yield from encryption.serve(tmp_path_factory.mktemp("encrypting"), request.session)
+def server(server_with_keys):
+    return server_with_keys
 
 
 @pytest.fixture(scope="module")

@@ -11,13 +11,13 @@ ALPHABET = ["a", "b", "/", "//", "-", "0", "ä", "z", " ", "+", "%", "\U0001f9ca
 
 
 @pytest.fixture(scope="module")
-def forest(s3, request):
+def forest(server, s3, request):
     """Some hundred random keys with many shared prefixes."""
     import random
     rng = random.Random(f"{request.config.seed}/forest")
     keys = {"".join(rng.choice(ALPHABET) for _ in range(rng.randint(1, 7))) for _ in range(400)}
     keys = {key for key in keys if key.strip("/")} | {"dir/", "dir/a", "dir/b/c", "dir", "dir-a", "dir0"}
-    s3.create_bucket(Bucket="forest")
+    server.add_bucket("forest")
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda key: s3.put_object(Bucket="forest", Key=key, Body=b""), keys))
     return keys

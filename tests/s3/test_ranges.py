@@ -7,10 +7,10 @@ SIZE = 9 * MIB + 12_345  # Two whole stripes of 4+2 and a short one.
 
 
 @pytest.fixture(scope="module")
-def large(s3):
+def large(server, s3):
     body = bytes(i * i % 251 for i in range(65_521)) * (SIZE // 65_521 + 1)
     body = body[:SIZE]
-    s3.create_bucket(Bucket="ranges")
+    server.add_bucket("ranges")
     s3.put_object(Bucket="ranges", Key="large", Body=body)
     s3.put_object(Bucket="ranges", Key="small", Body=body[:1000])
     s3.put_object(Bucket="ranges", Key="empty", Body=b"")
