@@ -81,9 +81,10 @@ class Front(FirnServer):
 class ProductionSite:
     """`administrator` has the root key. `client_side` has the key of `user`, whose only rights are its grants."""
 
-    def __init__(self, root, authority, flags=(), environment=None):
+    def __init__(self, root, authority, flags=(), environment=None, node_authority=None):
+        """With `node_authority`, the nodes have a CA that clients do not trust, so clients cannot reach them."""
         self.root, self.authority = pathlib.Path(root), authority
-        self.cluster = Cluster(self.root, authority=authority, rtt_ms=1)
+        self.cluster = Cluster(self.root, authority=node_authority or authority, rtt_ms=1)
         self.administrator = Front(self, (self.cluster.access_key, self.cluster.secret_key))
         for node in self.cluster.nodes:
             node.flags += ["--trusted-proxies", "127.0.0.1", "--server-url", self.administrator.endpoint, *flags]
@@ -108,7 +109,7 @@ class ProductionSite:
     def start_load_balancer(self):
         certificate, key = self.authority.issue(f"proxy-{self.administrator.port}")
         (self.root / "proxy.pem").write_text(certificate.read_text() + key.read_text())
-        (self.root / "ca.crt").write_text(self.authority.file.read_text())
+        (self.root / "ca.crt").write_text(self.cluster.authority.file.read_text())
         (self.root / "haproxy.cfg").write_text(proxies.haproxy_with_tls(self.administrator.port, self.cluster.nodes))
         command, _ = proxies.command_and_files("haproxy", self.root)
         self.stack.enter_context(proxies.running("haproxy", command, self.root, self.administrator))
