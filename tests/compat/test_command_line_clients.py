@@ -12,20 +12,31 @@ def tree(tmp_path, rng):
     return make_tree(tmp_path / "tree", rng)
 
 
+@pytest.fixture
+def creates(server):
+    """Whether the client creates a bucket of its own. The production profile's key may only use `bucket`."""
+    return server is server.administrator
+
+
+@pytest.fixture
+def target(bucket, creates):
+    return f"{bucket}-new" if creates else bucket
+
+
 def required(name):
     program = find_program(name)
     assert program, f"{name} is not installed: ./dev test installs it"
     return program
 
 
-def test_awscli(server, bucket, tree, tmp_path):
-    url = f"s3://{bucket}-cli"
-    run(server, [required("aws"), "s3", "mb", url], tmp_path)
+def test_awscli(server, target, creates, tree, tmp_path):
+    url = f"s3://{target}"
+    run(server, [required("aws"), "s3", "mb" if creates else "ls", url], tmp_path)
     with AwsCli(server, tmp_path) as aws:
         trees_come_back(aws, url, tree, tmp_path)
         single_requests_are_answered(aws, url, tree)
         aws("s3", "rm", url, "--recursive", "--quiet")
-        aws("s3", "rb", url)
+        aws("s3", "rb", url, fails=not creates)
 
 
 def trees_come_back(aws, url, tree, folder):
@@ -50,16 +61,17 @@ def single_requests_are_answered(aws, url, tree):
     assert '"ObjectSize": 18874368' in attributes
 
 
-def test_s3cmd(server, bucket, tree, tmp_path):
-    host = server.endpoint.removeprefix("http://")
-    fixed = [required("s3cmd"), "--no-ssl", f"--host={host}", f"--host-bucket={host}", f"--access_key={server.access_key}",
+def test_s3cmd(server, target, creates, tree, tmp_path):
+    host, tls = server.address, "--ssl" if server.scheme == "https" else "--no-ssl"
+    fixed = [required("s3cmd"), tls, f"--host={host}", f"--host-bucket={host}", f"--access_key={server.access_key}",
              f"--secret_key={server.secret_key}", "--no-progress", "-c", "/dev/null", "--region=us-east-1"]
 
     def s3cmd(*argv):
         return run(server, [*fixed, *argv], tmp_path)
 
-    url = f"s3://{bucket}-s3cmd"
-    s3cmd("mb", url)
+    url = f"s3://{target}"
+    if creates:
+        s3cmd("mb", url)
     s3cmd("sync", f"{tree}/", f"{url}/tree/")
     assert len(s3cmd("ls", "-r", url).splitlines()) == 15
     s3cmd("cp", f"{url}/tree/large.bin", f"{url}/copy.bin")
@@ -69,17 +81,19 @@ def test_s3cmd(server, bucket, tree, tmp_path):
     s3cmd("sync", f"{url}/tree/", f"{tmp_path}/back/")
     assert same_trees(tree, tmp_path / "back")
     s3cmd("del", "-r", "-f", url)
-    s3cmd("rb", url)
+    if creates:
+        s3cmd("rb", url)
 
 
-def test_rclone(server, bucket, tree, tmp_path):
+def test_rclone(server, target, creates, tree, tmp_path):
     environment = {"RCLONE_CONFIG": "/dev/null", "RCLONE_S3_PROVIDER": "Minio", "RCLONE_S3_ENDPOINT": server.endpoint,
-                   "RCLONE_S3_ENV_AUTH": "true", "RCLONE_S3_REGION": "us-east-1"}
+                   "RCLONE_S3_ENV_AUTH": "true", "RCLONE_S3_REGION": "us-east-1",
+                   "RCLONE_S3_NO_CHECK_BUCKET": str(not creates).lower()}
 
     def rclone(*argv):
         return run(server, [required("rclone"), *argv], tmp_path, environment)
 
-    remote = f":s3:{bucket}-rclone"
+    remote = f":s3:{target}"
     rclone("mkdir", remote)
     rclone("copy", tree, f"{remote}/tree", "--s3-upload-cutoff", "6M", "--s3-chunk-size", "5M")
     assert "0 differences found" in rclone("check", tree, f"{remote}/tree")
@@ -90,11 +104,11 @@ def test_rclone(server, bucket, tree, tmp_path):
     rclone("moveto", f"{remote}/tree/b.bin", f"{remote}/tree/a.bin")
     rclone("copy", f"{remote}/tree", tmp_path / "back")
     assert same_trees(tree, tmp_path / "back")
-    rclone("purge", remote)
+    rclone("purge" if creates else "delete", remote)
 
 
-def test_restic(server, bucket, tree, tmp_path):
-    fixed = [required("restic"), "-o", "s3.bucket-lookup=path", "-r", f"s3:{server.endpoint}/{bucket}-restic"]
+def test_restic(server, target, tree, tmp_path):
+    fixed = [required("restic"), "-o", "s3.bucket-lookup=path", "-r", f"s3:{server.endpoint}/{target}"]
 
     def restic(*argv):
         return run(server, [*fixed, *argv], tmp_path, {"RESTIC_PASSWORD": "x"})

@@ -16,9 +16,8 @@ def db(server):
     connection.execute("set autoinstall_known_extensions = false; set threads = 2")
     for extension in ("httpfs", "parquet", "avro", "iceberg", "aws", "delta"):
         connection.execute(f"load {extension}")
-    host = server.endpoint.removeprefix("http://")
     connection.execute(f"create secret (type s3, key_id '{server.access_key}', secret '{server.secret_key}', region 'us-east-1', "
-                       f"endpoint '{host}', url_style 'path', use_ssl false)")
+                       f"endpoint '{server.address}', url_style 'path', use_ssl {server.scheme == 'https'})")
     yield connection
     connection.close()
 

@@ -59,9 +59,8 @@ def mc(server, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def name(s3):
-    s3.create_bucket(Bucket=(bucket := unique("mc").lower()))
-    return bucket
+def name(server):
+    return server.add_bucket(unique("mc").lower())
 
 
 @pytest.mark.parametrize(("words", "advice"), [(words, advice) for advice in COMMANDS for words in COMMANDS[advice]])

@@ -11,8 +11,8 @@ from harness.tables import rows
 
 @pytest.fixture
 def fs(server):
-    return pyarrow.fs.S3FileSystem(access_key=server.access_key, secret_key=server.secret_key, scheme="http", region="us-east-1",
-                                   endpoint_override=server.endpoint.removeprefix("http://"), allow_bucket_creation=True)
+    return pyarrow.fs.S3FileSystem(access_key=server.access_key, secret_key=server.secret_key, scheme=server.scheme,
+                                   region="us-east-1", endpoint_override=server.address, allow_bucket_creation=True)
 
 
 def test_a_partitioned_data_set(fs, bucket):

@@ -14,7 +14,7 @@ import { Readable } from 'stream';
 import assert from 'assert';
 const s3 = new S3Client({ endpoint: process.env.AWS_ENDPOINT_URL, region: 'us-east-1', forcePathStyle: true, maxAttempts: 1 });
 const Bucket = process.argv[2];
-await s3.send(new CreateBucketCommand({ Bucket }));
+if (Bucket.endsWith('-new')) await s3.send(new CreateBucketCommand({ Bucket }));
 for (const ChecksumAlgorithm of ['CRC32', 'CRC32C', 'SHA1', 'SHA256']) {
   await s3.send(new PutObjectCommand({ Bucket, Key: ChecksumAlgorithm, Body: 'hello', ChecksumAlgorithm }));
   const got = await s3.send(new GetObjectCommand({ Bucket, Key: ChecksumAlgorithm, ChecksumMode: 'ENABLED' }));
@@ -47,4 +47,7 @@ def test_the_sdk_for_javascript(server, bucket, tmp_path):
     # Debian 12 has Node.js 18, which the newer SDK does not support.
     npm_projects.install("aws-sdk-node20" if major >= 20 else "aws-sdk-node18", tmp_path)
     (tmp_path / "program.mjs").write_text(PROGRAM)
-    assert "all passed" in run(server, [node, "program.mjs", f"{bucket}-js"], tmp_path)
+    # The production profile's key may not create a bucket.
+    target = f"{bucket}-new" if server is server.administrator else bucket
+    trust = {"NODE_EXTRA_CA_CERTS": str(server.ca_file or "")}
+    assert "all passed" in run(server, [node, "program.mjs", target], tmp_path, trust)

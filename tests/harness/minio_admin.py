@@ -111,6 +111,8 @@ class Mc:
     def alias(self, name, caller):
         caller = identities.root(caller)
         credential = f"://{caller.access_key}:{caller.secret_key}@"
+        if caller.server.ca_file:
+            self.environment["SSL_CERT_FILE"] = str(caller.server.ca_file)
         self.environment[f"MC_HOST_{name}"] = caller.server.endpoint.replace("://", credential)
         return self
 

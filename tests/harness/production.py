@@ -2,6 +2,7 @@
 
 import contextlib
 import importlib
+import json
 import os
 import pathlib
 import ssl
@@ -140,7 +141,10 @@ class ProductionSite:
         rest.ok("POST", f"namespaces/{NEIGHBOUR_NAMESPACE}/tables", {"name": NEIGHBOUR_TABLE, "schema": SCHEMA})
 
     def grant(self, level, target, user=None):
-        self.firn.text("grant", level, target, "--user", (user or self.user).name)
+        """The request of `firn grant`, without the cost of a process."""
+        body = {"level": level, "target": target, "user": (user or self.user).name}
+        response = self.administrator.wire().post("/firn/admin/v1/grants", body=json.dumps(body).encode())
+        assert response.status == 200, str(response)
 
     def revoke_all(self):
         """Takes from `user` every right except those of `Front.add_bucket`."""

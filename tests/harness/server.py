@@ -118,6 +118,10 @@ class FirnServer:
         return f"{self.scheme}://{self.host}:{self.port}"
 
     @property
+    def address(self):
+        return f"{self.host}:{self.port}"
+
+    @property
     def administrator(self):
         """The same server with its root key. It differs only in the production profile."""
         return self

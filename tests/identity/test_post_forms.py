@@ -2,7 +2,6 @@
 
 import base64
 import hashlib
-import os
 
 import pytest
 import requests
@@ -134,8 +133,8 @@ def test_a_malformed_form_stores_nothing(server, s3, bucket, size):
     assert keys(s3, bucket) == []
 
 
-def test_a_form_can_ask_for_encryption(make_server, rng):
-    server = make_server(environment={"FIRN_MASTER_KEY": "main:" + base64.b64encode(os.urandom(32)).decode()}).start()
+def test_a_form_can_ask_for_encryption(server_with_keys, rng):
+    server = server_with_keys.administrator
     s3, marker = server.client(), b"plain text of a form"
     s3.create_bucket(Bucket="forms")
     fields = signed_fields(root(server), "forms", {"key": "k", "x-amz-server-side-encryption": "AES256"})

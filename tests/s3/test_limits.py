@@ -42,7 +42,7 @@ def answer_to(wire, sent):
     with wire.socket() as connection:
         with contextlib.suppress(ConnectionError):  # Refused before its end.
             connection.sendall(sent)
-            connection.shutdown(socket.SHUT_WR)
+            socket.socket.shutdown(connection, socket.SHUT_WR)  # SSLSocket's own method would end the decryption.
         text = received(connection).decode(errors="replace")
     assert text.startswith("HTTP/1.1 ") and text.count("HTTP/1.1 ") == 1, text[:200]
     code = text.split("<Code>")[1].split("</Code>")[0] if "<Code>" in text else None
