@@ -110,4 +110,8 @@ Task<> run_in_window(Budget& window, std::size_t count, std::function<std::int64
   co_return run.result;
 }
 
+Task<> run_in_window(Budget& window, std::size_t count, std::int64_t cost, std::function<Task<>(std::size_t)> task) {
+  return run_in_window(window, count, [cost](std::size_t) { return cost; }, std::move(task));
+}
+
 }  // namespace firn

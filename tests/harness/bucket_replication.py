@@ -97,9 +97,7 @@ class Handler(tier_proxy.Handler):
 
 
 class StoreProxy(tier_proxy.TierProxy):
-    """Also forwards multipart uploads, and accepts many connections at once."""
-
-    request_queue_size = 128
+    """Also forwards multipart uploads."""
 
     def __init__(self, remote):
         super().__init__(remote)

@@ -60,8 +60,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_GET = do_HEAD = do_PUT = do_DELETE = forward
 
 
+class Hold:
+    """A script that holds the requests that `matches` selects, until `count` of them are in flight together."""
+
+    def __init__(self, count, matches):
+        self.count, self.matches, self.held, self.reached = count, matches, [], threading.Event()
+
+    def __call__(self, request):
+        if self.matches(request) and not self.reached.is_set():
+            self.held.append(request.path)
+            if len(self.held) >= self.count:
+                self.reached.set()
+            self.reached.wait(25)  # Less than Firn's timeouts, so that no request is repeated.
+            self.held.remove(request.path)
+
+
 class TierProxy(http.server.ThreadingHTTPServer):
     """`script` may change a request, or return a response in place of the store's."""
+
+    request_queue_size = 512  # Firn opens the connections of a transfer window at once.
 
     def __init__(self, remote):
         super().__init__(("127.0.0.1", 0), Handler)

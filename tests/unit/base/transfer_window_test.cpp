@@ -102,6 +102,13 @@ TEST(TransferWindow, HoldsManySmallTransfersOrFewLargeOnes) {
   }
 }
 
+TEST(TransferWindow, SharesALowBandwidthLimitAmongFewBodies) {
+  EXPECT_EQ(kTransferWindowBytes / transfer_cost(1, 16 << 10), 16);
+  EXPECT_EQ(transfer_cost(0, 16 << 10), transfer_cost(0));
+  EXPECT_EQ(transfer_cost(1, 1 << 20), transfer_cost(1));
+  EXPECT_EQ(transfer_cost(1, 0), transfer_cost(1));
+}
+
 TEST(TransferWindow, StartsNothingAfterAFailureAndWaitsForTheRest) {
   FakeTransfers transfers;
   transfers.failing = 0;

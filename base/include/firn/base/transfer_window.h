@@ -31,6 +31,13 @@ constexpr std::int64_t transfer_cost(std::uint64_t body_bytes) {
   return kRequestCostBytes + static_cast<std::int64_t>(std::min(body_bytes, kBufferedBytesMax));
 }
 
+/// The same under a bandwidth limit, or without one if that is 0. Below 1 MiB/s every body counts as a stream, because
+/// a store closes connections that are too slow.
+constexpr std::int64_t transfer_cost(std::uint64_t body_bytes, std::uint64_t bytes_per_second) {
+  const bool is_slow = bytes_per_second != 0 && bytes_per_second < (1 << 20);
+  return is_slow && body_bytes > 0 ? kStreamCostBytes : transfer_cost(body_bytes);
+}
+
 /// A counting semaphore that serves its waiters in order, so small requests cannot starve a large one.
 ///
 /// Threads: any io thread. It must outlive its shares and its waiters.
@@ -85,5 +92,7 @@ Task<> without_exceptions(Task<> task);
 /// `cost(i)` of `window`. After a failure it starts no more, waits for the running ones, and returns the first failure.
 Task<> run_in_window(Budget& window, std::size_t count, std::function<std::int64_t(std::size_t)> cost,
                      std::function<Task<>(std::size_t)> task);
+/// The same for tasks of equal cost.
+Task<> run_in_window(Budget& window, std::size_t count, std::int64_t cost, std::function<Task<>(std::size_t)> task);
 
 }  // namespace firn
