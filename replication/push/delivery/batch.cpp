@@ -17,18 +17,16 @@ namespace firn::push {
 namespace {
 
 namespace asio = boost::asio;
+using Order = Item::Order;
 using State = Item::State;
 using SteadyClock = std::chrono::steady_clock;
 
-/// 16 small objects at once, or 8 streams of larger ones.
-constexpr std::size_t kLoadMax = 16;
-constexpr std::uint64_t kSmallBytesMax = 1 << 20;
 constexpr std::chrono::seconds kSaveInterval{1};
 
-std::size_t load_of(const Item& item) {
+std::int64_t cost_of(const Link& link, const Item& item) {
   const metadata::Object& version = item.delivery.version;
-  if (is_sent_in_parts(version)) return 2 * kPartsAtOnce;
-  return version.size_bytes > kSmallBytesMax ? 2 : 1;
+  if (is_sent_in_parts(version)) return kPartsAtOnce * kStreamCostBytes;
+  return link.destination.cost_of(version.size_bytes);
 }
 
 bool is_rejection(Errc code) {
@@ -39,11 +37,14 @@ bool is_rejection(Errc code) {
 
 bool is_marker(const Item& item) { return item.delivery.version.delete_marker; }
 
+bool writes_commit_file(const Item& item) { return item.order == Order::after_all && !is_marker(item); }
+
 /// The target must receive the versions of a key in order, and a table's commit after the files that it names.
 Result<> check_delivery_order(std::span<const Item> items, const Item& item) {
   for (const Item& earlier : std::span(items.data(), &item)) {
     if (earlier.state == State::delivered) continue;
-    TRY(FIRN_INVARIANT(!item.barrier && earlier.delivery.key != item.delivery.key));
+    const bool both_delete = item.order == Order::after_all_but_deletes && earlier.order == item.order;
+    TRY(FIRN_INVARIANT((item.order == Order::none || both_delete) && earlier.delivery.key != item.delivery.key));
   }
   return Unit{};
 }
@@ -62,7 +63,7 @@ Task<std::size_t> Batch::run() {
     while (should_save()) co_await save();
     if (!failure_ && link_.stopping()) failure_ = error(Errc::cancelled);
     start_items();
-    if (load_ == 0) break;
+    if (running_ == 0) break;
     boost::system::error_code ignored;
     wake_.expires_after(kSaveInterval);
     co_await wake_.async_wait(asio::redirect_error(asio::use_awaitable, ignored));
@@ -84,7 +85,7 @@ std::size_t Batch::finished_prefix() const {
 /// After a crash, unsaved items are sent again. An old commit file must not return once its data files are deleted.
 bool Batch::needs_save_before(std::size_t index) const {
   const Item& item = items_[index];
-  return item.barrier && is_marker(item) && !std::ranges::all_of(items_.subspan(saved_, index - saved_), is_marker);
+  return is_marker(item) && std::ranges::any_of(items_.subspan(saved_, index - saved_), writes_commit_file);
 }
 
 bool Batch::should_save() const {
@@ -110,30 +111,35 @@ asio::awaitable<void> Batch::save() {
 
 void Batch::start_items() {
   if (failure_ || rejections_ > rejections_max_) return;
-  bool all_delivered = true;
+  bool all_delivered = true, only_deletes_pending = true;
   for (std::size_t i = 0; i < items_.size(); ++i) {
     Item& item = items_[i];
-    const bool is_next = all_delivered;
-    all_delivered = all_delivered && item.state == State::delivered;
+    const bool is_delete = item.order == Order::after_all_but_deletes;
+    const bool is_next = is_delete ? only_deletes_pending : all_delivered;
+    if (item.state != State::delivered) {
+      all_delivered = false;
+      if (!is_delete || item.state == State::rejected) only_deletes_pending = false;
+    }
     if (item.state != State::waiting) continue;
     if (same_key_[i] != nullptr && same_key_[i]->state != State::delivered) continue;
-    if (item.barrier && (!is_next || needs_save_before(i))) continue;
-    if (load_ + load_of(item) > kLoadMax) return;
-    load_ += load_of(item);
+    if (item.order != Order::none && (!is_next || needs_save_before(i))) continue;
+    const std::int64_t cost = cost_of(link_, item);
+    if (!window_.has(cost)) return;
+    ++running_;
     item.state = State::running;
-    spawn_quiet(link_.runtime.io(0), run_item(item));
+    spawn_quiet(link_.runtime.io(0), run_item(item, window_.take(cost)));
   }
 }
 
-asio::awaitable<void> Batch::run_item(Item& item) {
+asio::awaitable<void> Batch::run_item(Item& item, Budget::Share share) {
+  // Locals are destroyed before `run` can continue.
+  const Budget::Share of_bucket = std::move(share);
   // spawn_quiet may run this inside start_items.
   co_await asio::post(link_.runtime.io(0), asio::use_awaitable);
+  const Budget::Share of_target = co_await link_.destination.window().acquire(cost_of(link_, item));
   Result<> done = check_delivery_order(items_, item);
-  try {
-    if (done) done = co_await deliver(link_, item.delivery);
-  } catch (const std::exception& thrown) {
-    done = error(Errc::internal, thrown.what());
-  }
+  if (done && link_.stopping()) done = error(Errc::cancelled);
+  if (done) done = co_await without_exceptions(deliver(link_, item.delivery));
   if (done) {
     item.state = State::delivered;
   } else if (is_rejection(done.error().code)) {
@@ -144,7 +150,7 @@ asio::awaitable<void> Batch::run_item(Item& item) {
     item.state = State::interrupted;
     if (!failure_) failure_ = done.error();
   }
-  load_ -= load_of(item);
+  --running_;
   wake_.cancel();
 }
 

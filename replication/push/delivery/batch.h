@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/changes.h"
 #include "replica.h"
 
@@ -22,8 +23,14 @@ struct Item {
     rejected,     ///< The target or the local drives rejected this version. Others may succeed.
     interrupted,  ///< By an outage.
   };
+  /// The earlier items that must be delivered first, in addition to those with the same key.
+  enum class Order : std::uint8_t {
+    none,
+    after_all_but_deletes,  ///< A delete marker of a data file. It may be in flight with others of its kind.
+    after_all,              ///< A commit file, or its delete marker.
+  };
   Delivery delivery;
-  bool barrier = false;  ///< It starts only when all earlier items are delivered.
+  Order order = Order::none;
   State state = State::waiting;
   Error error = {};
   // For a change of the log.
@@ -33,7 +40,7 @@ struct Item {
 
 /// Delivers items in parallel, in order for each key, and reports the progress about once a second.
 ///
-/// Threads: io thread 0.
+/// Threads: io thread 0. Memory: one transfer window.
 class Batch {
  public:
   /// Makes it durable that the first `count` items are delivered or rejected.
@@ -51,7 +58,7 @@ class Batch {
   bool should_save() const;
   boost::asio::awaitable<void> save();
   void start_items();
-  boost::asio::awaitable<void> run_item(Item& item);
+  boost::asio::awaitable<void> run_item(Item& item, Budget::Share share);
 
   const Link& link_;
   const std::span<Item> items_;
@@ -59,7 +66,8 @@ class Batch {
   const Save save_;
   std::vector<const Item*> same_key_;  ///< For each item the nearest earlier one with its key, or null.
   boost::asio::steady_timer wake_;
-  std::size_t load_ = 0;
+  Budget window_{kTransferWindowBytes};
+  std::size_t running_ = 0;
   std::size_t rejections_ = 0;
   std::size_t saved_ = 0;
   std::chrono::steady_clock::time_point saved_at_ = std::chrono::steady_clock::now();

@@ -17,15 +17,17 @@ namespace {
 using outbound::Response;
 using SteadyClock = std::chrono::steady_clock;
 
-/// As many as the rounds of a target can use, so that no upload waits for a connection.
-constexpr std::size_t kConnections = 64;
+/// A bucket fills at most one window, so its large objects do not delay the other buckets.
+constexpr int kWindowsPerTarget = 2;
+/// Under a bandwidth limit, a connection sends a piece about once a second if so many are busy.
+constexpr std::size_t kPiecesPerSecond = 64;
 /// Bounds the memory of the tree. A configuration with 1,000 rules has about 30,000.
 constexpr std::ptrdiff_t kXmlTagsMax = 100'000;
 
 outbound::Target limits_of(const Target& target, std::chrono::seconds stall_timeout) {
   return {.origin = outbound::parse_url(target.url).value().origin,
           .ca_pem = target.ca_pem,
-          .connections_max = kConnections,
+          .connections_max = kWindowsPerTarget * kTransfersInFlightMax,
           .stall_timeout = stall_timeout,
           .obeys_retry_after = true};
 }
@@ -50,7 +52,8 @@ Destination::Destination(const boost::asio::any_io_executor& executor, Target ta
                          std::chrono::seconds stall_timeout)
     : target_(std::move(target)),
       s3_(executor, limits_of(target_, stall_timeout),
-          {target_.bucket, target_.region, target_.access_key, target_.secret_key, target_.options}) {}
+          {target_.bucket, target_.region, target_.access_key, target_.secret_key, target_.options}),
+      window_(kWindowsPerTarget * kTransferWindowBytes) {}
 
 outbound::Request Destination::sign(Call call) const {
   Fields canonical = call.headers;
@@ -127,10 +130,10 @@ Task<> Destination::check_onward(std::string source_identity) {
       "add the target with --allow-onward-replication.");
 }
 
-// Under a limit, each connection sends a piece about once a second, so that the target does not time out.
+// Under a limit, the connections take turns with small pieces, so that the target does not time out.
 std::size_t Destination::piece_bytes_max() const {
   if (target_.bytes_per_second == 0) return SIZE_MAX;
-  return std::max<std::size_t>(target_.bytes_per_second / kConnections, 1);
+  return std::max<std::size_t>(target_.bytes_per_second / kPiecesPerSecond, 1);
 }
 
 Task<> Destination::pace(std::size_t bytes) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "firn/base/rate_limiter.h"
+#include "firn/base/transfer_window.h"
 #include "firn/outbound/s3_client.h"
 #include "firn/push/target.h"
 
@@ -35,6 +36,9 @@ class Destination {
   Destination(const boost::asio::any_io_executor& executor, Target target, std::chrono::seconds stall_timeout);
 
   outbound::S3Client& s3() { return s3_; }
+  /// Bounds the transfers of all buckets together.
+  Budget& window() { return window_; }
+  std::int64_t cost_of(std::uint64_t body_bytes) const { return transfer_cost(body_bytes, target_.bytes_per_second); }
 
   /// Adds the checksums of the body.
   Task<outbound::Response> send(Call call);
@@ -61,6 +65,7 @@ class Destination {
 
   const Target target_;
   outbound::S3Client s3_;
+  Budget window_;
   RateLimiter limiter_{std::chrono::milliseconds(50)};
   bool closed_ = false;
 };

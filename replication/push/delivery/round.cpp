@@ -45,6 +45,12 @@ ScanPass pass_of(std::string_view key, const Object& version) {
   return is_commit_file(key) ? ScanPass::commit_files : ScanPass::data;
 }
 
+/// A commit file is deleted before the files that it names, and a log's files from the oldest on.
+Item::Order order_of(std::string_view key, const Object& version) {
+  if (is_commit_file(key)) return Item::Order::after_all;
+  return version.delete_marker ? Item::Order::after_all_but_deletes : Item::Order::none;
+}
+
 class Round {
  public:
   Round(const Link& link, const std::string& target, RoundMemory& memory)
@@ -145,8 +151,9 @@ class Round {
     item.delivery.kms_key = rule.replica_kms_key;
     // Sending a noncurrent version would make it the target's current one.
     item.delivery.send_if_missing = version.noncurrent_since_ms == 0 && stream_.state.covers(rule, version);
-    item.barrier = pass_of(key, version) != ScanPass::data;
-    const bool waits = item.barrier ? !failures_.empty() : std::ranges::count(failures_, key, &Failure::key) > 0;
+    item.order = order_of(key, version);
+    const bool waits =
+        item.order != Item::Order::none ? !failures_.empty() : std::ranges::count(failures_, key, &Failure::key) > 0;
     if (waits) item.state = State::blocked;
     return item;
   }

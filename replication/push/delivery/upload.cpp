@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <exception>
+#include <functional>
 #include <memory>
 #include <span>
 #include <utility>
@@ -11,10 +11,9 @@
 
 #include "firn/base/byte_copy.h"
 #include "firn/base/digest.h"
-#include "firn/base/gate.h"
 #include "firn/base/invariant.h"
 #include "firn/base/retry.h"
-#include "firn/base/wait_on.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/changes.h"
 
 namespace firn::push {
@@ -168,14 +167,12 @@ class MultipartUpload {
     if (ids.empty() || ids.front().empty()) co_return link_.destination.s3().invalid_response("no upload id");
     id_ = ids.front();
 
-    Gate gate(link_.runtime.io(0).get_executor());
-    for (std::size_t i = 0; i < kPartsAtOnce && gate.enter(); ++i) {
-      spawn_quiet(link_.runtime.io(0), send_parts(Gate::Pass(gate)));
-    }
-    co_await gate.close();
-    if (result_) result_ = co_await complete();
-    if (!result_) co_await abort(id_);
-    co_return result_;
+    Budget streams(kPartsAtOnce);
+    const std::function<Task<>(std::size_t)> send = [this](std::size_t i) { return send_part(i); };
+    Result<> result = co_await run_in_window(streams, parts_.size(), 1, send);
+    if (result) result = co_await complete();
+    if (!result) co_await abort(id_);
+    co_return result;
   }
 
  private:
@@ -199,17 +196,6 @@ class MultipartUpload {
     const auto ids = texts_at(listed->body, {"ListMultipartUploadsResult", "Upload", "UploadId"});
     for (std::size_t i = 0; i < std::min(keys.size(), ids.size()); ++i) {
       if (keys[i] == key_ && !ids[i].empty()) co_await abort(ids[i]);
-    }
-  }
-
-  boost::asio::awaitable<void> send_parts([[maybe_unused]] Gate::Pass pass) {
-    try {
-      while (result_ && next_part_ < parts_.size()) {
-        Result<> sent = co_await send_part(next_part_++);
-        if (result_) result_ = std::move(sent);
-      }
-    } catch (const std::exception& thrown) {
-      result_ = error(Errc::internal, thrown.what());
     }
   }
 
@@ -251,8 +237,6 @@ class MultipartUpload {
   const std::vector<ByteRange> parts_;
   std::vector<std::string> etags_;
   std::string id_;
-  std::size_t next_part_ = 0;
-  Result<> result_;
 };
 
 }  // namespace

@@ -23,7 +23,7 @@ struct Link {
 };
 
 /// The parts of one upload that are sent at once.
-inline constexpr std::size_t kPartsAtOnce = 4;
+inline constexpr std::int64_t kPartsAtOnce = 4;
 
 bool is_sent_in_parts(const metadata::Object& version);
 

@@ -1,0 +1,81 @@
+"""The requests that replication rules keep in flight on a long link, and their order."""
+
+import threading
+
+import pytest
+
+from harness import replication_stores
+from harness.bucket_replication import Link
+from harness.long_link import LongLink
+from harness.replication_stores import MIB
+from harness.sites import eventually
+from harness.tier_proxy import Hold, s3_error
+
+source, remote, proxy = replication_stores.source, replication_stores.remote, replication_stores.proxy
+
+
+@pytest.fixture
+def wire(proxy):
+    with LongLink.to(proxy.server_port) as started:
+        yield started
+
+
+def delete(link, *keys):
+    link.s3.delete_objects(Bucket=link.bucket, Delete={"Objects": [{"Key": key} for key in keys]})
+
+
+def test_delete_markers_fill_the_window(source, remote, proxy, wire):
+    link = Link(source, remote, url=wire.url).configure()
+    proxy.script = hold = Hold(128, lambda request: request.method == "DELETE")
+    wire.change(rtt_ms=20)
+    wire.take()
+    delete(link, *(f"k{number}" for number in range(200)))
+    link.settle()
+    counts = wire.take()
+    assert hold.reached.is_set() and (counts["peak"], counts["DELETE"]) == (128, 200)
+    assert len(link.remote_s3.list_object_versions(Bucket=link.destination)["DeleteMarkers"]) == 200
+
+
+@pytest.mark.parametrize(("size", "flags", "in_flight"),
+                         [(200 << 10, [], 92), (4 * MIB, [], 16), (10, ["--bandwidth", "512KiB"], 16)])
+def test_uploads_fill_the_window_and_no_more(source, remote, proxy, wire, size, flags, in_flight):
+    link = Link(source, remote, *flags, url=wire.url)
+    link.put("k0", bytes(size))
+    for number in range(1, in_flight + 4):
+        link.s3.copy_object(Bucket=link.bucket, Key=f"k{number}", CopySource=f"{link.bucket}/k0")
+    proxy.script = hold = Hold(in_flight, lambda request: request.method == "PUT")
+    wire.change(rtt_ms=20)
+    wire.take()
+    link.configure(existing=True).settle()
+    assert hold.reached.is_set() and wire.take()["peak"] == in_flight
+    assert len(link.versions()) == in_flight + 4
+
+
+def test_only_the_markers_of_data_files_overtake_each_other(source, remote, proxy):
+    link = Link(source, remote, url=proxy.url).configure()
+    written, release, arrived = threading.Event(), threading.Event(), []
+
+    def script(request):
+        """An outage first, so that all changes are in one batch. After it, a marker begins with a HEAD."""
+        if not written.is_set():
+            return s3_error(500, "InternalError")
+        key = request.path.removeprefix(f"/{link.destination}").lstrip("/")
+        if key and key not in arrived:
+            arrived.append(key)
+        if key == "slow":
+            release.wait(50)
+        return None
+
+    proxy.script = script
+    link.put("first")
+    link.wait_for(lambda row: row["last_error"])
+    delete(link, "slow")
+    link.put("between")
+    delete(link, "fast", "t/_delta_log/0.json", "t/part-0")
+    link.put("last")
+    written.set()
+    eventually(lambda: {"slow", "fast"} <= set(arrived) and "last" in link.replicas())
+    assert set(arrived) == {"first", "slow", "between", "fast", "last"}
+    release.set()
+    link.settle()
+    assert arrived[-2:] == ["t/_delta_log/0.json", "t/part-0"]
