@@ -11,6 +11,8 @@ firn_library(objects
     src/cache_file.cpp
     src/cached_reader.cpp
     src/cached_reader.h
+    src/cached_tier_reader.cpp
+    src/cached_tier_reader.h
     src/checksum.cpp
     src/cipher.cpp
     src/cipher.h

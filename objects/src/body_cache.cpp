@@ -15,7 +15,7 @@ BlockKey block_key_of(const ExtentId& extent, ByteRange range) { return {extent,
 
 Counter& read_bytes_counter(const char* result) {
   return metrics().counter("firn_body_cache_read_bytes_total",
-                           "Bytes of extents that were read from the body cache (hit) or from the drives (miss)",
+                           "Bytes that were read from the body cache (hit), or from the drives or a tier (miss)",
                            {{"result", result}});
 }
 
@@ -76,12 +76,17 @@ void BodyCache::put(const ExtentId& extent, std::shared_ptr<const CacheBlock> bl
   insert({key, std::move(block)});
 }
 
+void BodyCache::put_unread(const ExtentId& extent, std::shared_ptr<const CacheBlock> block) {
+  const BlockKey key = block_key_of(extent, block->range());
+  insert({key, std::move(block), true});
+}
+
 void BodyCache::put_written(const ExtentId& extent, std::uint64_t offset, ByteView bytes) {
   while (!bytes.empty()) {
     const ByteRange range{offset, std::min<std::uint64_t>(bytes.size(), kCacheBlockBytes - offset % kCacheBlockBytes)};
     auto block = allocate(range);
     if (!block || !block->write(offset, bytes.first(range.length))) return;
-    insert({block_key_of(extent, range), std::move(block), true});
+    put_unread(extent, std::move(block));
     offset += range.length;
     bytes = bytes.subspan(range.length);
   }

@@ -14,8 +14,9 @@
 
 namespace firn::objects {
 
-/// Verified blocks of extents, as they are stored. It is never stale, because an extent is immutable, its id is never
-/// reused, and every request reads the metadata. docs/decisions/0067 has the reasons for its policy.
+/// Verified blocks of extents and tier objects, as they are stored. It is never stale, because both are immutable,
+/// their ids are never reused, and every request reads the metadata. docs/decisions/0067 has the reasons for its
+/// policy.
 ///
 /// Threads: any. Memory: at most `bytes_max`. Blocks must not outlive the cache.
 class BodyCache {
@@ -42,8 +43,9 @@ class BodyCache {
   /// Null if readers hold too many evicted blocks.
   std::shared_ptr<CacheBlock> allocate(ByteRange range) { return CacheBlock::allocate(memory_, range); }
   void put(const ExtentId& extent, std::shared_ptr<const CacheBlock> block);
-  /// Copies bytes that have just been written, from `offset` in the extent. Until they are read, such bytes displace
-  /// others only up to a quarter of the cache.
+  /// Until they are read, such blocks displace others only up to a quarter of the cache.
+  void put_unread(const ExtentId& extent, std::shared_ptr<const CacheBlock> block);
+  /// Copies bytes that have just been written, from `offset` in the extent, into unread blocks.
   void put_written(const ExtentId& extent, std::uint64_t offset, ByteView bytes);
 
  private:

@@ -8,6 +8,7 @@
 #include "firn/objects/tier_source.h"
 #include "firn/objects/uncached_read.h"
 #include "src/cached_reader.h"
+#include "src/cached_tier_reader.h"
 #include "src/decrypting_reader.h"
 #include "src/open_reads.h"
 #include "src/protection.h"
@@ -94,14 +95,17 @@ class RemoteReader final : public ObjectReader {
   std::unique_ptr<ObjectReader> reader_;
 };
 
-Result<std::unique_ptr<ObjectReader>> read_remote(TierSource* tiers, std::shared_ptr<OpenReads> reads,
-                                                  const metadata::FoundObject& found, ByteRange range) {
+/// `cache` may be null.
+Result<std::unique_ptr<ObjectReader>> read_remote(TierSource* tiers, std::shared_ptr<BodyCache> cache,
+                                                  std::shared_ptr<OpenReads> reads, const metadata::FoundObject& found,
+                                                  ByteRange range) {
   if (tiers == nullptr) return error(Errc::tier_unavailable, "this process cannot read tiers");
   const metadata::Tiered& location = *found.object.tiered;
   if (location.slices.empty()) return error(Errc::corrupt, "a tiered version has no slices");
   const metadata::GroupId group = metadata::group_of_tier_object(location.slices.front().object);
+  auto reader = cache ? read_tier_through(std::move(cache), *tiers, location, range) : tiers->read(location, range);
   return std::unique_ptr<ObjectReader>(
-      std::make_unique<RemoteReader>(tiers->read(location, range), std::move(reads), group, found.next_freed));
+      std::make_unique<RemoteReader>(std::move(reader), std::move(reads), group, found.next_freed));
 }
 
 }  // namespace
@@ -112,7 +116,9 @@ Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& f
   FIRN_ASSERT(range.end() <= object.size_bytes);
   TRY(check_customer_key(object.attributes.encryption, customer_key));
   TRY_LET(CipherRange blocks, locate(object, range));
-  TRY_LET(std::unique_ptr<ObjectReader> stored, read_stored(found, blocks.stored));
+  TRY_LET(std::unique_ptr<ObjectReader> stored,
+          object.is_remote() ? read_remote(tier_source_, body_cache_, open_reads_, found, blocks.stored)
+                             : read_stored(found, blocks.stored));
   if (!object.attributes.encryption.is_on()) return stored;
   const DataKeys keys = customer_key.empty() ? DataKeys(key_source()) : DataKeys(SecretKey(customer_key));
   return decrypting_reader(std::move(stored), std::move(blocks.pieces), keys);
@@ -121,7 +127,8 @@ Result<std::unique_ptr<ObjectReader>> Store::read(const metadata::FoundObject& f
 Result<std::unique_ptr<ObjectReader>> Store::read_stored(const metadata::FoundObject& found, ByteRange range) {
   const std::uint64_t stored_bytes = found.object.stored_bytes();
   FIRN_ASSERT(range.end() <= stored_bytes);
-  if (found.object.is_remote()) return read_remote(tier_source_, open_reads_, found, range);
+  // Jobs that move or verify stored bytes read them once, and must see the tier itself.
+  if (found.object.is_remote()) return read_remote(tier_source_, nullptr, open_reads_, found, range);
   std::vector<Run> runs;
   std::uint64_t slice_begin = 0;
   std::size_t next_inline = 0;

@@ -15,7 +15,8 @@ from harness.table_admin import AUTOMATIC, Json, TableAdmin, wait_for
 from harness.table_writer import TableWriter
 
 DAY_MS = 86_400_000
-SHORT_DAY = ["--lifecycle-day", "1s"]
+# Without the body cache, every read of a tiered file reaches the tier.
+SHORT_DAY = ["--lifecycle-day", "1s", "--body-cache", "0"]
 REGIONS = [f"r{number}" for number in range(8)]
 
 

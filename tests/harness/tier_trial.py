@@ -12,8 +12,9 @@ from harness import tiers
 from harness.firn import Firn
 
 BUCKET = "tiered"
+# Without the body cache, a successful read proves that the tier has the bytes.
 FAST = ["--lifecycle-day", "1", "--tier-delete-after", "1", "--tier-sweep-period", "1", "--reclaim-grace", "1",
-        "--metrics-public"]
+        "--metrics-public", "--body-cache", "0"]
 # Inline, packed, and in a tier object of its own.
 SIZES = (100, 40_000, 1_200_000)
 

@@ -19,7 +19,7 @@ make_tier = tiers.make_tier
 @pytest.fixture(scope="module")
 def servers(tmp_path_factory):
     root = tmp_path_factory.mktemp("tier-admin")
-    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--tier-delete-after", "1",
+    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--tier-delete-after", "1", "--body-cache", "0",
                                               "--tier-sweep-period", "1"])
     remote = FirnServer(root / "remote", credentials=tiers.CREDENTIALS)
     try:

@@ -29,9 +29,9 @@ ROWS = 50_000
 
 @pytest.fixture(scope="module", params=["firn", pytest.param("minio", marks=pytest.mark.engines)])
 def site(request, tmp_path_factory):
-    """The bucket `direct` has moved to GLACIER, and `proxied` to the same store behind a proxy."""
+    """The bucket `direct` has moved to GLACIER, and `proxied` to the same store behind a proxy. Nothing is cached."""
     root = tmp_path_factory.mktemp("tier-reads")
-    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--metrics-public"],
+    local = FirnServer(root / "local", flags=["--lifecycle-day", "1", "--metrics-public", "--body-cache", "0"],
                        environment={"FIRN_IO_THREADS": "1"})
     remote = tiers.remote_store(request.param, root / "remote")
     with contextlib.ExitStack() as cleanup:

@@ -13,7 +13,7 @@ MIB = 1 << 20
 
 
 def start(make_server):
-    server = make_server(flags=["--lifecycle-day", "1"]).start()
+    server = make_server(flags=["--lifecycle-day", "1", "--body-cache", "0"]).start()
     server.client().create_bucket(Bucket="lake")
     return server
 

@@ -16,7 +16,7 @@ OLD = {"Bucket": BUCKET, "Key": "old/k"}
 @pytest.fixture
 def tiered(make_server, make_tier, rng):
     """A server, its tier GLACIER, and the bodies of two versions of old/k that are in the tier, by id."""
-    server = make_server(flags=["--metrics-public"]).start()
+    server = make_server(flags=["--metrics-public", "--body-cache", "0"]).start()
     tier, s3 = make_tier(name="GLACIER").add(server), server.client()
     s3.create_bucket(Bucket=BUCKET)
     set_versioning(s3, BUCKET)

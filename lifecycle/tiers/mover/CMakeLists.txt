@@ -1,7 +1,6 @@
 # Moves versions to tiers and back.
 firn_library(tier_mover
   SOURCES
-    concurrency.cpp concurrency.h
     contents.cpp contents.h
     deletion.cpp
     mover.cpp

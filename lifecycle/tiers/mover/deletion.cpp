@@ -2,9 +2,9 @@
 
 #include <cstdlib>
 
-#include "concurrency.h"
 #include "firn/base/invariant.h"
 #include "firn/base/log.h"
+#include "firn/base/transfer_window.h"
 #include "tier_job.h"
 
 namespace firn::tiers {
@@ -14,7 +14,6 @@ using metadata::TierQueue;
 using ObjectAction = metadata::ChangeTierObjects::Action;
 
 constexpr std::uint32_t kDeletionsPerPass = 256;
-constexpr std::size_t kDeletionsInFlight = 8;
 /// A sweep is recorded at most this often, so that a short period causes no writes on an idle system.
 constexpr UnixMs kSweepRecordPeriodMs = 3'600'000;
 
@@ -80,7 +79,8 @@ Task<> delete_due(Lane& lane) {
   const std::function<Task<>(std::size_t)> remove = [&](std::size_t i) {
     return remove_object(lane, page.rows[i], removed);
   };
-  const auto result = co_await run_concurrently(lane.services.runtime, page.rows.size(), kDeletionsInFlight, remove);
+  Budget window(kTransferWindowBytes);
+  const auto result = co_await run_in_window(window, page.rows.size(), transfer_cost(0), remove);
   if (!removed.empty()) {
     CO_TRY_LET(lane.done, co_await lane.change(ObjectAction::forget, std::move(removed)));
     tier_counter("firn_tier_deleted_objects_total", "Objects deleted from the tier.", lane.tier.name).add(lane.done);

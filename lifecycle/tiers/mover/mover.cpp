@@ -29,9 +29,10 @@ Task<> change_in_all_groups(metadata::Client& client, std::string tier, Action a
 
 struct Mover::State {
   State(Runtime& runtime, objects::Store& store, RemoteTiers& remotes, MoverOptions options)
-      : services{runtime, store, store.metadata(), remotes, std::move(options), owners} {}
+      : services{runtime, store, store.metadata(), remotes, std::move(options), owners, upload_windows} {}
 
   Owners owners;
+  UploadWindows upload_windows;
   Services services;
 };
 

@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
-#include "concurrency.h"
 #include "contents.h"
 #include "firn/base/log.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/binding_list.h"
 #include "firn/metadata/sites.h"
 #include "firn/objects/uncached_read.h"
@@ -21,7 +21,6 @@ namespace {
 using metadata::AdvanceRecovery;
 using metadata::Repointing;
 
-constexpr std::size_t kReadsInFlight = 8;
 constexpr std::size_t kBucketsPerPage = 1000;
 constexpr int kRescanWalksMax = 5;
 
@@ -125,7 +124,8 @@ class Recovery {
         if (queued_.contains(object) && std::ranges::count(unknown, object) == 0) unknown.push_back(object);
       }
       const std::function<Task<>(std::size_t)> index = [&](std::size_t i) { return index_object(unknown[i]); };
-      CO_TRY(co_await run_concurrently(services_.runtime, unknown.size(), kReadsInFlight, index));
+      Budget window(kTransferWindowBytes);
+      CO_TRY(co_await run_in_window(window, unknown.size(), kStreamCostBytes, index));
     } while (next);
     co_return Unit{};
   }

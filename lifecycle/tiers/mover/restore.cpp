@@ -1,7 +1,7 @@
 // The job that makes the local copies of RestoreObject, and drops them at their end.
 
-#include "concurrency.h"
 #include "firn/base/log.h"
+#include "firn/base/transfer_window.h"
 #include "tier_job.h"
 #include "version_bytes.h"
 
@@ -11,7 +11,6 @@ namespace {
 using metadata::TierQueue;
 
 constexpr std::uint32_t kRestoresPerPass = 64;
-constexpr std::size_t kRestoresInFlight = 4;
 /// Records can have megabytes, and each is rewritten.
 constexpr std::uint32_t kEndsPerCommand = 200;
 
@@ -80,7 +79,8 @@ Task<> restore_page(Lane& lane) {
     co_return co_await restore_page(lane);
   }
   const std::function<Task<>(std::size_t)> each = [&](std::size_t i) { return restore(lane, page.rows[i]); };
-  co_return co_await run_concurrently(lane.services.runtime, page.rows.size(), kRestoresInFlight, each);
+  Budget window(kTransferWindowBytes);
+  co_return co_await run_in_window(window, page.rows.size(), kStreamCostBytes, each);
 }
 
 Task<> restore_pass(Lane& lane) {

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <string>
 
 #include "firn/base/metrics.h"
+#include "firn/base/mutex.h"
 #include "firn/base/runtime.h"
+#include "firn/base/transfer_window.h"
 #include "firn/jobs/brake.h"
 #include "firn/metadata/tiers.h"
 #include "firn/objects/store.h"
@@ -15,6 +18,21 @@
 
 namespace firn::tiers {
 
+/// One transfer window for each tier, which all uploads of this node share.
+///
+/// Threads: any.
+class UploadWindows {
+ public:
+  Budget& of(const std::string& tier) {
+    const MutexLock lock(mutex_);
+    return windows_.try_emplace(tier, kTransferWindowBytes).first->second;
+  }
+
+ private:
+  Mutex mutex_;
+  std::map<std::string, Budget> windows_ FIRN_GUARDED_BY(mutex_);
+};
+
 /// The dependencies of the mover's parts.
 struct Services {
   Runtime& runtime;
@@ -23,6 +41,7 @@ struct Services {
   RemoteTiers& remotes;
   MoverOptions options;
   Owners& owners;
+  UploadWindows& upload_windows;
 
   /// An upload that is not renewed for this long is abandoned.
   std::chrono::milliseconds upload_timeout() const {

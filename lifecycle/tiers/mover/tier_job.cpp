@@ -4,8 +4,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <map>
 
-#include "concurrency.h"
 #include "firn/base/gate.h"
+#include "firn/base/transfer_window.h"
 #include "firn/base/wait_on.h"
 
 namespace firn::tiers {

@@ -3,11 +3,11 @@
 #include <memory>
 #include <utility>
 
-#include "concurrency.h"
 #include "contents.h"
 #include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/table_claims.h"
 #include "version_bytes.h"
 
@@ -18,12 +18,10 @@ using metadata::ChangeTierObjects;
 using ReaderPointer = std::unique_ptr<objects::ObjectReader>;
 
 constexpr std::uint64_t kPackedBytesMax = (1 << 20) - 1;
-/// A pack is held in memory, so that one unreadable version does not fail the others.
-constexpr std::uint64_t kPackBytesMax = 32 << 20;
+/// A pack is held in memory, so that one unreadable version does not fail the others. Four fit into a window.
+constexpr std::uint64_t kPackBytesMax = kTransferWindowBytes / 4;
 /// A version of 5 TiB has 20,480 pieces, which take 0.7 MB of a command's 4 MiB.
 constexpr std::uint64_t kPieceBytesMax = 256 << 20;
-/// Hides the latency of two commands and two requests for each large version.
-constexpr std::size_t kUploadsInFlight = 4;
 
 /// The tier objects that one MoveVersions command will name.
 class Uploads {
@@ -81,6 +79,15 @@ class Uploads {
 struct Batch {
   std::vector<std::size_t> indexes;  ///< In the request.
   std::vector<metadata::VersionMove> moves;
+};
+
+/// One large version, or the small ones of a pack.
+struct Transfer {
+  bool is_pack = false;
+  std::vector<std::size_t> indexes = {};  ///< In the request.
+  std::uint64_t bytes = 0;
+
+  std::int64_t cost() const { return std::max(transfer_cost(bytes), is_pack ? static_cast<std::int64_t>(bytes) : 0); }
 };
 
 struct Pack {
@@ -159,24 +166,29 @@ class Transition {
         request_(std::move(request)),
         reason_(reason),
         sources_(std::move(sources)),
-        results_(request_.versions.size()) {}
+        results_(request_.versions.size()),
+        sizes_(results_.size()) {}
 
   Task<std::vector<std::optional<Errc>>> run() {
     if (results_.size() > kContentsItemsMax) co_return error(Errc::invalid_argument, "too many versions");
     if (!request_.for_table) CO_TRY(co_await reject_claimed());
-    for (std::size_t index = 0; index < results_.size(); ++index) {
-      if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
-      if (!results_[index]) CO_TRY(co_await sort_in(index));
-    }
-    CO_TRY(co_await move_pack());
-    const std::function<Task<>(std::size_t)> move = [this](std::size_t i) { return move_large(large_[i]); };
-    CO_TRY(co_await run_concurrently(services_.runtime, large_.size(), kUploadsInFlight, move));
+    // In a cluster, each lookup takes a round trip.
+    Budget lookups(kTransfersInFlightMax);
+    const std::function<Task<>(std::size_t)> look_up = [this](std::size_t i) { return find_size(i); };
+    CO_TRY(co_await run_in_window(lookups, sizes_.size(), 1, look_up));
+    const std::vector<Transfer> transfers = plan_transfers();
+    const std::function<std::int64_t(std::size_t)> cost = [&](std::size_t i) { return transfers[i].cost(); };
+    const std::function<Task<>(std::size_t)> move = [&](std::size_t i) {
+      return transfers[i].is_pack ? move_pack(transfers[i].indexes) : move_large(transfers[i].indexes.front());
+    };
+    CO_TRY(co_await run_in_window(services_.upload_windows.of(request_.tier), transfers.size(), cost, move));
     co_return std::move(results_);
   }
 
  private:
   /// Before the first commit. A copy of this store that does not know the move then does not know the mark either.
   Task<> mark_tier() {
+    const Budget::Share turn = co_await marking_.acquire(1);
     if (!marked_) CO_TRY(co_await services_.owners.visit(services_, request_.tier, Owners::Action::renew));
     marked_ = true;
     co_return Unit{};
@@ -234,15 +246,35 @@ class Transition {
             .version = object.version};
   }
 
-  /// Adds a small version to the pack, and notes a large one for later.
-  Task<> sort_in(std::size_t index) {
+  Task<> find_size(std::size_t index) {
+    if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
+    if (results_[index]) co_return Unit{};
+    CO_TRY_LET(const auto found, co_await find(index));
+    if (found) sizes_[index] = found->object.stored_bytes();
+    co_return Unit{};
+  }
+
+  /// The packs come first.
+  std::vector<Transfer> plan_transfers() const {
+    std::vector<Transfer> transfers;
+    for (std::size_t i = 0; i < sizes_.size(); ++i) {
+      if (sizes_[i] == 0 || sizes_[i] > kPackedBytesMax) continue;
+      if (transfers.empty() || transfers.back().bytes + sizes_[i] > kPackBytesMax)
+        transfers.push_back({.is_pack = true});
+      transfers.back().indexes.push_back(i);
+      transfers.back().bytes += sizes_[i];
+    }
+    for (std::size_t i = 0; i < sizes_.size(); ++i) {
+      if (sizes_[i] > kPackedBytesMax) transfers.push_back({.indexes = {i}, .bytes = sizes_[i]});
+    }
+    return transfers;
+  }
+
+  Task<> add_to(Pack& pack, std::size_t index) {
+    if (request_.stopping()) co_return error(Errc::cancelled, "stopping");
     CO_TRY_LET(const auto found, co_await find(index));
     if (!found) co_return Unit{};
     const ByteRange whole{0, found->object.stored_bytes()};
-    if (whole.length > kPackedBytesMax) {
-      large_.push_back(index);
-      co_return Unit{};
-    }
     auto reader = services_.store.read_stored(*found, whole);
     if (!reader) co_return note_unreadable(index, reader.error());
     std::string body;
@@ -253,18 +285,17 @@ class Transition {
     };
     const auto read = co_await read_verified(**reader, found->object, append);
     if (!read) co_return note_unreadable(index, read.error());
-    reader->reset();
-    if (pack_.bytes + whole.length > kPackBytesMax) CO_TRY(co_await move_pack());
-    pack_.indexes.push_back(index);
-    pack_.items.push_back(item_of(index, found->object, whole));
-    pack_.items.back().object_offset = pack_.bytes;
-    pack_.bodies.push_back(std::move(body));
-    pack_.bytes += whole.length;
+    pack.indexes.push_back(index);
+    pack.items.push_back(item_of(index, found->object, whole));
+    pack.items.back().object_offset = pack.bytes;
+    pack.bodies.push_back(std::move(body));
+    pack.bytes += whole.length;
     co_return Unit{};
   }
 
-  Task<> move_pack() {
-    const Pack pack = std::exchange(pack_, {});
+  Task<> move_pack(const std::vector<std::size_t>& indexes) {
+    Pack pack;
+    for (const std::size_t index : indexes) CO_TRY(co_await add_to(pack, index));
     if (pack.items.empty()) co_return Unit{};
     Uploads uploads(services_, request_);
     const auto moved = co_await upload_pack(pack, uploads);
@@ -345,10 +376,10 @@ class Transition {
   const TransitionRequest request_;
   const MoveReason reason_;
   const std::vector<metadata::Tiered> sources_;
+  Budget marking_{1};
   bool marked_ = false;
   std::vector<std::optional<Errc>> results_;
-  Pack pack_;
-  std::vector<std::size_t> large_;
+  std::vector<std::uint64_t> sizes_;  ///< 0 for a version that needs no upload.
 };
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "firn/base/trace.h"
+#include "firn/objects/tier_source.h"
 #include "format.h"
 #include "range_stream.h"
 
@@ -13,6 +14,8 @@ namespace firn::tiers {
 namespace {
 
 using metadata::TierSlice;
+
+static_assert(kFrameBytes == objects::kTierFrameBytes);
 
 /// So many readers of a session get a large buffer. The others get one frame, which costs them CPU time.
 constexpr std::size_t kLargeBuffersMax = 32;

@@ -7,6 +7,7 @@
 
 #include "firn/base/log.h"
 #include "firn/base/refusal_log.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/tiers.h"
 #include "firn/tiers/error_counters.h"
 
@@ -14,7 +15,8 @@ namespace firn::tiers {
 namespace {
 
 constexpr std::size_t kReadConnections = 32;
-constexpr std::size_t kWriteConnections = 16;
+/// For the uploads' window and the deletions'.
+constexpr std::size_t kWriteConnections = 2 * kTransfersInFlightMax;
 constexpr std::size_t kWaitingMax = 1024;
 /// A store may need a while to make 512 MiB durable, and no client waits for a write.
 constexpr std::uint32_t kWriteTimeoutFactor = 6;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <memory>
 
 #include "firn/base/ids.h"
@@ -7,6 +8,9 @@
 #include "firn/objects/body.h"
 
 namespace firn::objects {
+
+/// A tier object is fetched and verified in frames of this size.
+inline constexpr std::uint64_t kTierFrameBytes = 32 << 10;
 
 /// Reads versions whose bytes are in a tier.
 ///
