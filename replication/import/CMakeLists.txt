@@ -7,6 +7,8 @@ firn_library(import
     buckets.h
     encryption.cpp
     encryption.h
+    estimate.cpp
+    estimate.h
     importer.cpp
     key_sync.cpp
     key_sync.h

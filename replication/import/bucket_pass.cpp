@@ -1,16 +1,17 @@
 #include "bucket_pass.h"
 
-#include <algorithm>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <chrono>
 #include <deque>
-#include <exception>
-#include <mutex>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "firn/base/gate.h"
 #include "firn/base/gather.h"
 #include "firn/base/retry.h"
 #include "firn/base/try.h"
@@ -19,128 +20,137 @@
 namespace firn::importing {
 namespace {
 
-/// Two pages, so that the workers have keys while the next one is listed.
-constexpr std::size_t kQueuedVersionsMax = 2'000;
-constexpr std::chrono::milliseconds kPollMin{1};
-constexpr std::chrono::milliseconds kPollMax{50};
+/// One page. Its keys are started while the next one is listed.
+constexpr std::size_t kQueuedVersionsMax = 1'000;
 constexpr int kListAttemptsMax = 3;
 constexpr std::chrono::seconds kListPause{1};
 /// The copy lists pages of the default size, usually 1,000. The comparison's pages end elsewhere, so that it sees the
 /// versions that a store drops between two pages.
 constexpr std::size_t kComparedPageEntries = 997;
 
-/// Passes keys from the lister to the workers on other threads. Both poll, because both wait rarely or for long.
-class KeyQueue {
- public:
-  explicit KeyQueue(const Session& session) : session_(session) {}
+SourceBucket bucket_for_listing(SourceBucket bucket, Pass pass) {
+  if (pass == Pass::compare) bucket.page_entries = kComparedPageEntries;
+  if (uses_other_listing(pass)) bucket.lists_versions = !bucket.lists_versions;
+  return bucket;
+}
 
-  Task<> push(History history) {
-    for (auto pause = kPollMin; !try_push(history); pause = std::min(2 * pause, kPollMax)) {
-      CO_TRY(co_await session_.pause(pause));
-    }
-    co_return session_.running();
-  }
-
-  /// Nothing once the queue is closed and empty.
-  Task<std::optional<History>> pop() {
-    std::optional<History> history;
-    for (auto pause = kPollMin; !try_pop(history); pause = std::min(2 * pause, kPollMax)) {
-      CO_TRY(co_await session_.pause(pause));
-    }
-    co_return history;
-  }
-
-  void close() {
-    const std::scoped_lock lock(mutex_);
-    closed_ = true;
-  }
-
- private:
-  bool try_push(History& history) {
-    const std::scoped_lock lock(mutex_);
-    if (versions_ >= kQueuedVersionsMax) return false;
-    versions_ += history.oldest.size() + 1;
-    keys_.push_back(std::move(history));
-    return true;
-  }
-
-  bool try_pop(std::optional<History>& history) {
-    const std::scoped_lock lock(mutex_);
-    if (keys_.empty()) return closed_;
-    history = std::move(keys_.front());
-    keys_.pop_front();
-    versions_ -= history->oldest.size() + 1;
-    return true;
-  }
-
-  const Session& session_;
-  std::mutex mutex_;
-  std::deque<History> keys_;  // GUARDED_BY(mutex_)
-  std::size_t versions_ = 0;  // GUARDED_BY(mutex_)
-  bool closed_ = false;       // GUARDED_BY(mutex_)
-};
-
+/// Lists both sides, and starts a task for each key when the session's budget has room.
 class BucketPass {
  public:
   BucketPass(Session& session, const SourceBucket& source, const Destination& destination, Pass pass)
-      : session_(session), source_(source), destination_(destination), pass_(pass), queue_(session) {}
+      : session_(session),
+        source_(source),
+        destination_(destination),
+        pass_(pass),
+        listed_(session, bucket_for_listing(source, pass)),
+        histories_(listed_, ""),
+        threads_(session.runtime.io_threads()) {}
 
   Task<> run() {
-    std::vector<Task<>> tasks;
-    tasks.push_back(abort_on_error(list()));
-    for (std::uint64_t i = 0; i < session_.options.transfers; ++i) tasks.push_back(abort_on_error(work()));
-    co_await gather(session_.runtime, std::move(tasks));
+    const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
+    const auto here = [&executor](std::size_t) { return executor; };
+    Gate gate(executor);
+    while (continues() && !(is_listed_ && queue_.empty())) {
+      std::vector<Task<>> tasks;
+      tasks.push_back(abort_on_error(start_keys(std::exchange(queue_, {}), gate)));
+      tasks.push_back(abort_on_error(fill_queue()));
+      co_await gather_on(here, std::move(tasks));
+    }
+    co_await gate.close();
     co_return session_.running();
   }
 
  private:
-  /// The other tasks would wait for a failed one.
+  /// The state that the keys on one io thread share.
+  struct ThreadState {
+    ThreadState(Session& session, SourceBucket bucket) : source(session, std::move(bucket)) {}
+    Source source;
+    LastEncryption last_encryption;
+  };
+
+  bool continues() const {
+    return session_.running() && !(pass_ == Pass::precheck && destination_.report->needs_cross_check);
+  }
+
   Task<> abort_on_error(Task<> task) {
-    try {
-      if (const Result<> result = co_await std::move(task); !result) session_.abort(result.error());
-    } catch (const std::exception& thrown) {
-      session_.abort(error(Errc::internal, thrown.what()));
+    const Result<> result = co_await without_exceptions(std::move(task));
+    if (!result) session_.abort(result.error(), source_.name);
+    co_return Unit{};
+  }
+
+  Task<> start_keys(std::vector<History> keys, Gate& gate) {
+    const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
+    Budget& budget = pass_ == Pass::copy ? session_.copied_keys : session_.checks;
+    for (History& history : keys) {
+      Budget::Share share = co_await budget.acquire(1);
+      if (!continues() || !gate.enter()) break;
+      boost::asio::co_spawn(executor, run_key(std::move(history), std::move(share), Gate::Pass(gate)),
+                            boost::asio::detached);
     }
     co_return Unit{};
   }
 
-  Task<> work() {
-    SourceBucket bucket = source_;
-    if (pass_ == Pass::cross_check) bucket.lists_versions = false;
-    Source source(session_, co_await boost::asio::this_coro::executor, bucket);
-    Worker worker{session_, destination_, source};
-    while (true) {
-      CO_TRY_LET(std::optional<History> history, co_await queue_.pop());
-      if (!history) co_return Unit{};
-      CO_TRY(co_await sync_key(worker, pass_, *std::move(history)));
+  boost::asio::awaitable<void> run_key(History history, Budget::Share share, [[maybe_unused]] Gate::Pass pass) {
+    // A local is destroyed before the parameters.
+    const Budget::Share held = std::move(share);
+    Task<> task = abort_on_error(sync(std::move(history)));
+    // Only copies have enough work for other threads.
+    if (pass_ == Pass::copy) {
+      auto& thread = session_.runtime.io(session_.next_thread++ % threads_.size());
+      task = boost::asio::co_spawn(thread, std::move(task), boost::asio::use_awaitable);
     }
+    (void)co_await std::move(task);
+  }
+
+  Task<> sync(History history) {
+    std::unique_ptr<ThreadState>& state = threads_.at(Runtime::current());
+    if (!state) {
+      SourceBucket bucket = source_;
+      if (uses_other_listing(pass_)) bucket.lists_versions = false;
+      state = std::make_unique<ThreadState>(session_, std::move(bucket));
+    }
+    Worker worker{session_, destination_, state->source, state->last_encryption};
+    co_return co_await sync_key(worker, pass_, std::move(history));
+  }
+
+  void enqueue(History history) {
+    queued_versions_ += history.oldest.size() + 1;
+    queue_.push_back(std::move(history));
   }
 
   /// If the store lists in another order than Firn, some keys are queued twice, once without their versions. That
   /// costs requests, but no correctness.
-  Task<> list() {
-    SourceBucket bucket = source_;
-    if (pass_ == Pass::compare) bucket.page_entries = kComparedPageEntries;
-    if (pass_ == Pass::cross_check) bucket.lists_versions = !source_.lists_versions;
-    Source source(session_, co_await boost::asio::this_coro::executor, bucket);
-    Histories histories(source, "");
-    for (int failures = 0;;) {
-      auto next = co_await histories.next();
-      if (next.code() == Errc::io_error && ++failures < kListAttemptsMax) {
-        CO_TRY(co_await session_.pause(kListPause));
-        continue;
+  Task<> fill_queue() {
+    queued_versions_ = 0;
+    while (!is_listed_ && queued_versions_ < kQueuedVersionsMax) {
+      if (!source_key_ && !source_ended_) CO_TRY(co_await list_source_key());
+      if (own_keys_.empty() && own_marker_) CO_TRY(co_await list_own_keys());
+      if (!own_keys_.empty() && (!source_key_ || own_keys_.front() <= source_key_->key)) {
+        if (!source_key_ || own_keys_.front() != source_key_->key) enqueue({.key = std::move(own_keys_.front())});
+        own_keys_.pop_front();
+      } else if (source_key_) {
+        enqueue(*std::exchange(source_key_, std::nullopt));
+      } else {
+        is_listed_ = true;
       }
-      failures = 0;
-      if (!next && pass_ == Pass::cross_check && bucket.lists_versions) {
-        CO_TRY(skip_cross_check(next.error()));
-        break;
-      }
-      CO_TRY_LET(std::optional<History> history, std::move(next));
-      CO_TRY(co_await queue_own_keys(history ? &history->key : nullptr));
-      if (!history) break;
-      CO_TRY(co_await queue_.push(*std::move(history)));
     }
-    queue_.close();
+    co_return Unit{};
+  }
+
+  Task<> list_source_key() {
+    auto next = co_await histories_.next();
+    for (Retry retry(kListAttemptsMax); next.code() == Errc::io_error && retry.again();) {
+      CO_TRY(co_await session_.pause(kListPause));
+      next = co_await histories_.next();
+    }
+    if (!next && uses_other_listing(pass_) && listed_.lists_versions()) {
+      CO_TRY(skip_cross_check(next.error()));
+      own_keys_.clear();
+      own_marker_.reset();
+    } else {
+      CO_TRY_LET(source_key_, std::move(next));
+    }
+    source_ended_ = !source_key_;
     co_return Unit{};
   }
 
@@ -153,17 +163,6 @@ class BucketPass {
         source_.name,
         "The keys were compared by ListObjectsV2 only, because ListObjectVersions failed: " + describe(failure));
     return {};
-  }
-
-  /// Queues Firn's keys before `until`, or all that are left, and skips `until` itself.
-  Task<> queue_own_keys(const std::string* until) {
-    while (true) {
-      if (own_keys_.empty() && own_marker_) CO_TRY(co_await list_own_keys());
-      if (own_keys_.empty() || (until != nullptr && own_keys_.front() > *until)) co_return Unit{};
-      History history{.key = std::move(own_keys_.front())};
-      own_keys_.pop_front();
-      if (until == nullptr || history.key != *until) CO_TRY(co_await queue_.push(std::move(history)));
-    }
   }
 
   Task<> list_own_keys() {
@@ -185,7 +184,13 @@ class BucketPass {
   const SourceBucket& source_;
   const Destination& destination_;
   const Pass pass_;
-  KeyQueue queue_;
+  Source listed_;
+  Histories histories_;
+  std::vector<std::unique_ptr<ThreadState>> threads_;  // Each io thread uses its own element.
+  std::vector<History> queue_;
+  std::size_t queued_versions_ = 0;
+  std::optional<History> source_key_;  ///< The source's next key, which is not queued yet.
+  bool source_ended_ = false, is_listed_ = false;
   std::deque<std::string> own_keys_;
   std::optional<std::string> own_marker_ = "";
 };

@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/this_coro.hpp>
+#include <chrono>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "bucket_pass.h"
+#include "firn/base/gather.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/objects/names.h"
 #include "settings.h"
@@ -20,8 +23,12 @@
 namespace firn::importing {
 namespace {
 
+using SteadyClock = std::chrono::steady_clock;
+
 constexpr const char* kRecordKey = "source";
 constexpr std::size_t kBucketsPerPage = 1000;
+/// The listing pages of a bucket take about as much memory as a stream.
+constexpr std::int64_t kBucketsAtOnce = kTransferWindowBytes / kStreamCostBytes;
 
 /// The entry (bucket, kImportKind, kRecordKey). Each run writes it again, and uses its revision as the fence.
 struct ImportRecord {
@@ -31,9 +38,10 @@ struct ImportRecord {
 
 struct Plan {
   SourceBucket source;
-  std::string location;
-  metadata::Versioning versioning;
   BucketReport* report = nullptr;
+  std::string location = {};
+  metadata::Versioning versioning = {};
+  bool runs = false;
 };
 
 Error conflict(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
@@ -89,19 +97,20 @@ Task<bool> check_destination(Session& session, const std::string& name) {
 }
 
 Task<> inspect_source(Session& session, Plan& plan) {
-  const auto executor = co_await boost::asio::this_coro::executor;
-  Source anywhere(session, executor, plan.source);
+  Source anywhere(session, plan.source);
   const auto location = co_await anywhere.document("location");
   if (!location && location.code() != Errc::access_denied) co_return location.error();
   if (location && *location) plan.location = parse_location(**location);
   if (!plan.location.empty()) plan.source.region = plan.location;
 
-  Source source(session, executor, plan.source);
+  Source source(session, plan.source);
+  const auto sent = SteadyClock::now();
   CO_TRY(co_await source.ping());
+  plan.report->timing.request = SteadyClock::now() - sent;
   CO_TRY_LET(plan.versioning, co_await read_source_versioning(session, source, plan.source.name));
   if (plan.versioning.state == metadata::Versioning::State::off) co_return Unit{};
   plan.source.lists_versions = true;
-  Source versions(session, executor, plan.source);
+  Source versions(session, plan.source);
   const outbound::S3Marker start;
   const std::string any_prefix;
   const auto page = co_await versions.list(any_prefix, start, false);
@@ -118,7 +127,7 @@ Task<> skip_bucket(Session& session, BucketReport& report, Error failure, bool h
                                  Errc::no_such_bucket, Errc::not_implemented, Errc::request_timeout};
   if (!has_others || !session.running() || std::ranges::count(kOfSource, failure.code) == 0) co_return failure;
   const SourceBucket none{.region = session.options.region};
-  Source source(session, co_await boost::asio::this_coro::executor, none);
+  Source source(session, none);
   CO_TRY_LET(const bool responds, co_await source.responds());
   if (!responds) co_return failure;
   report.state = "different";
@@ -126,27 +135,25 @@ Task<> skip_bucket(Session& session, BucketReport& report, Error failure, bool h
   co_return Unit{};
 }
 
-/// Nothing if the bucket is skipped.
-Task<std::optional<Plan>> make_plan(Session& session, const std::string& name, bool has_others) {
-  std::optional<Plan> plan;
-  BucketReport& report = session.report.add_bucket(name);
+/// Sets `plan.runs` unless the bucket is skipped.
+Task<> make_plan(Session& session, Plan& plan, bool has_others) {
+  const std::string& name = plan.source.name;
+  BucketReport& report = *plan.report;
   if (!objects::check_bucket_name(name)) {
     report.state = "different";
     session.report.fail(report, {.reason = "Firn rejects the bucket's name"});
-    co_return plan;
+    co_return Unit{};
   }
   CO_TRY_LET(const bool cut_over, co_await check_destination(session, name));
   if (cut_over) {
     report.state = "cut_over";
     session.report.note(name, "An earlier run has cut the bucket over. Nothing was copied.");
-    co_return plan;
+    co_return Unit{};
   }
-  plan = Plan{.source = {name, session.options.region}, .report = &report};
-  const Result<> inspected = co_await inspect_source(session, *plan);
-  if (inspected) co_return plan;
-  CO_TRY(co_await skip_bucket(session, report, inspected.error(), has_others));
-  plan.reset();
-  co_return plan;
+  const Result<> inspected = co_await inspect_source(session, plan);
+  if (!inspected) co_return co_await skip_bucket(session, report, inspected.error(), has_others);
+  plan.runs = true;
+  co_return Unit{};
 }
 
 Task<BucketId> find_or_create(Session& session, const Plan& plan) {
@@ -174,7 +181,32 @@ void add_notes(Report& report, const BucketReport& bucket) {
   note(bucket.new_etags, "that have a new ETag, because the source's is not in S3's format");
 }
 
+/// Both listings start after the copy has ended, so that they notice clients that still write.
+Task<> compare_bucket(Session& session, const Plan& plan, const Destination& destination) {
+  BucketReport& report = *plan.report;
+  const auto start = SteadyClock::now();
+  const boost::asio::any_io_executor executor = co_await boost::asio::this_coro::executor;
+  const auto here = [&executor](std::size_t) { return executor; };
+  std::vector<Task<>> passes;
+  passes.push_back(run_pass(session, plan.source, destination, Pass::compare));
+  passes.push_back(run_pass(session, plan.source, destination, Pass::precheck));
+  const auto results = co_await gather_on(here, std::move(passes));
+  for (const Result<>& result : results) CO_TRY(result);
+  report.timing.comparison = SteadyClock::now() - start;
+  if (!report.needs_cross_check) co_return Unit{};
+  // Only now is it known which keys the first listing has reported.
+  const std::uint64_t compared = report.differences;
+  CO_TRY(co_await run_pass(session, plan.source, destination, Pass::cross_check));
+  if (report.differences != compared) {
+    session.report.note(plan.source.name,
+                        "ListObjectsV2 and ListObjectVersions disagree. Unless clients wrote to the source during the "
+                        "run, one of its listings skips keys, and the copy is incomplete.");
+  }
+  co_return Unit{};
+}
+
 Task<> import_bucket(Session& session, const Plan& plan) {
+  const auto start = SteadyClock::now();
   BucketReport& report = *plan.report;
   report.state = "copying";
   // Earlier buckets may have taken days since the first check.
@@ -183,21 +215,15 @@ Task<> import_bucket(Session& session, const Plan& plan) {
   Destination destination{.object_lock = plan.versioning.object_lock, .report = &report};
   CO_TRY_LET(destination.bucket, co_await find_or_create(session, plan));
   CO_TRY_LET(destination.fence, co_await write_record(session, destination.bucket, false, std::nullopt));
-  Source source(session, co_await boost::asio::this_coro::executor, plan.source);
+  Source source(session, plan.source);
   Settings settings(session, source, destination);
   CO_TRY(co_await settings.copy(plan.versioning));
+  report.timing.settings = SteadyClock::now() - start;
   const Result<> copied = co_await run_pass(session, plan.source, destination, Pass::copy);
   add_notes(session.report, report);
   CO_TRY(copied);
   report.state = "comparing";
-  CO_TRY(co_await run_pass(session, plan.source, destination, Pass::compare));
-  const std::uint64_t compared = report.differences;
-  CO_TRY(co_await run_pass(session, plan.source, destination, Pass::cross_check));
-  if (report.differences != compared) {
-    session.report.note(plan.source.name,
-                        "ListObjectsV2 and ListObjectVersions disagree. Unless clients wrote to the source during the "
-                        "run, one of its listings skips keys, and the copy is incomplete.");
-  }
+  CO_TRY(co_await compare_bucket(session, plan, destination));
 
   CO_TRY_LET(const bool lacks_policy, co_await settings.has_dropped_policy());
   if (session.options.is_final && lacks_policy) {
@@ -248,39 +274,66 @@ Error explain(const std::string& bucket, const Error& failure, std::string_view 
   return client_error(failure.code, fmt::format("{}. {}", reason, advice));
 }
 
-Task<> import_all(Session& session, std::string& bucket, bool& started) {
+Task<> import_or_skip(Session& session, const Plan& plan, bool has_others) {
+  const Result<> imported = co_await import_bucket(session, plan);
+  if (imported) co_return Unit{};
+  co_return co_await skip_bucket(session, *plan.report, imported.error(), has_others);
+}
+
+/// The failure of one bucket ends the others too.
+Task<> abort_on_failure(Session& session, const Plan& plan, Task<> task) {
+  const Result<> result = co_await std::move(task);
+  if (!result) session.abort(result.error(), plan.source.name);
+  co_return result;
+}
+
+std::int64_t buckets_at_once(const Session& session) { return std::min(kBucketsAtOnce, session.transfers); }
+
+void report_estimate(Session& session, const std::vector<Plan>& plans, SteadyClock::duration planning) {
+  std::vector<BucketCost> costs;
+  for (const Plan& plan : plans) {
+    costs.push_back(plan.report->timing.cost(plan.report->compared, plan.versioning.object_lock));
+  }
+  session.report.set_estimate(estimate_final_run(planning, costs, {buckets_at_once(session), session.transfers}));
+}
+
+Task<> import_all(Session& session, bool& started) {
+  const auto start = SteadyClock::now();
   std::vector<std::string> names = session.options.buckets;
   if (names.empty()) {
     const SourceBucket none{.region = session.options.region};
-    Source source(session, co_await boost::asio::this_coro::executor, none);
+    Source source(session, none);
     CO_TRY_LET(names, co_await source.bucket_names());
     std::ranges::sort(names);
   }
   std::vector<Plan> plans;
-  for (const std::string& name : names) {
-    bucket = name;
-    CO_TRY_LET(std::optional<Plan> plan, co_await make_plan(session, name, names.size() > 1));
-    if (plan) plans.push_back(*std::move(plan));
-  }
+  for (const std::string& name : names)
+    plans.push_back({{name, session.options.region}, &session.report.add_bucket(name)});
+  const bool has_others = names.size() > 1;
+  Budget buckets(buckets_at_once(session));
+  const std::function<Task<>(std::size_t)> plan = [&](std::size_t i) {
+    return abort_on_failure(session, plans[i], make_plan(session, plans[i], has_others));
+  };
+  CO_TRY(co_await run_in_window(buckets, plans.size(), 1, plan));
+  const SteadyClock::duration planning = SteadyClock::now() - start;
+  std::erase_if(plans, [](const Plan& each) { return !each.runs; });
   started = true;
-  for (const Plan& plan : plans) {
-    bucket = plan.source.name;
-    const Result<> imported = co_await import_bucket(session, plan);
-    if (!imported) CO_TRY(co_await skip_bucket(session, *plan.report, imported.error(), names.size() > 1));
-  }
-  bucket.clear();
+  const std::function<Task<>(std::size_t)> run = [&](std::size_t i) {
+    return abort_on_failure(session, plans[i], import_or_skip(session, plans[i], has_others));
+  };
+  CO_TRY(co_await run_in_window(buckets, plans.size(), 1, run));
+  if (!session.options.is_final && !plans.empty()) report_estimate(session, plans, planning);
   co_return co_await review_own_buckets(session, names);
 }
 
 }  // namespace
 
 Task<> import_buckets(Session& session) {
-  std::string bucket;
   bool started = false;
-  const Result<> result = co_await import_all(session, bucket, started);
+  const Result<> result = co_await import_all(session, started);
   if (result) co_return result;
   const Result<> running = session.running();
-  co_return explain(bucket, running ? result.error() : running.error(),
+  co_return explain(session.failed_bucket(), running ? result.error() : running.error(),
                     started ? "Repeat the command to continue." : "Nothing was changed.");
 }
 

@@ -17,7 +17,6 @@ namespace firn::importing {
 namespace {
 
 constexpr std::string_view kJobName = "import";
-constexpr std::uint64_t kTransfersDefault = 16;
 constexpr std::uint64_t kTransfersMax = 128;
 constexpr std::uint64_t kTimeoutSecondsDefault = 30;
 constexpr std::uint64_t kTimeoutSecondsMax = 300;
@@ -38,7 +37,6 @@ Result<outbound::Origin> complete(Options& options) {
   }
   options.url = url.origin.text();
   if (options.region.empty()) options.region = "us-east-1";
-  if (options.transfers == 0) options.transfers = kTransfersDefault;
   if (options.timeout_seconds == 0) options.timeout_seconds = kTimeoutSecondsDefault;
   std::ranges::sort(options.buckets);
   options.buckets.erase(std::ranges::unique(options.buckets).begin(), options.buckets.end());

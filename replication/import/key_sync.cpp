@@ -66,7 +66,8 @@ class KeySync {
         destination_(worker.destination),
         metadata_(worker.session.store.metadata()),
         copies_(pass == Pass::copy),
-        cross_checks_(pass == Pass::cross_check),
+        cross_checks_(uses_other_listing(pass)),
+        prechecks_(pass == Pass::precheck),
         history_(history),
         key_(history.key) {}
 
@@ -94,6 +95,10 @@ class KeySync {
     if (omitted_ > 0) findings_.push_back({key_, "", std::to_string(omitted_) + " more versions of this key"});
     if (!result) findings_.push_back({key_, version_id_, describe(result.error())});
     BucketReport& bucket = *destination_.report;
+    if (prechecks_) {
+      if (!findings_.empty()) bucket.needs_cross_check = true;
+      return;
+    }
     if (cross_checks_ && !findings_.empty() && worker_.session.report.differs(bucket, key_)) return;
     (copies_ ? bucket.listed : bucket.compared) += listed_;
     for (const Finding& finding : findings_) {
@@ -322,7 +327,7 @@ class KeySync {
   Worker& worker_;
   const Destination& destination_;
   metadata::Client& metadata_;
-  const bool copies_, cross_checks_;
+  const bool copies_, cross_checks_, prechecks_;
   const History& history_;
   const std::string& key_;
   metadata::ImportedPage page_;

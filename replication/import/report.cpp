@@ -1,5 +1,6 @@
 #include "report.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -66,7 +67,11 @@ BucketReport& Report::add_bucket(std::string name) {
 void Report::note(std::string_view bucket, std::string_view text) {
   log::info("import of {}: {}", bucket, text);
   const std::scoped_lock lock(mutex_);
-  notes_.push_back(json::object{{"bucket", shown(bucket)}, {"text", shown(text)}});
+  // Several buckets are in progress at once. The notes are kept in the order of their names.
+  const std::string name = shown(bucket);
+  const auto bucket_of = [](const json::value& note) { return std::string_view(note.at("bucket").as_string()); };
+  notes_.insert(std::ranges::upper_bound(notes_, std::string_view(name), {}, bucket_of),
+                json::object{{"bucket", name}, {"text", shown(text)}});
 }
 
 void Report::fail(BucketReport& bucket, const Finding& finding) {
@@ -95,6 +100,14 @@ void Report::add(json::array& list, const BucketReport& bucket, const Finding& f
                               {"key", shown(finding.key)},
                               {"version_id", shown(finding.version_id)},
                               {"reason", shown(finding.reason)}});
+}
+
+void Report::set_estimate(FinalRunEstimate estimate) {
+  using std::chrono::milliseconds;
+  const std::scoped_lock lock(mutex_);
+  head_["final_run_ms"] = std::chrono::ceil<milliseconds>(estimate.plain).count();
+  head_["final_refresh_run_ms"] = std::chrono::ceil<milliseconds>(estimate.with_refresh).count();
+  head_["refresh_measured"] = estimate.refresh_measured;
 }
 
 void Report::end(const Result<>& result) {

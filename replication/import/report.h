@@ -11,6 +11,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "estimate.h"
 #include "firn/base/result.h"
 #include "firn/import/importer.h"
 
@@ -27,6 +28,8 @@ struct BucketReport {
   Count listed = 0, copied = 0, copied_bytes = 0, removed = 0, updated = 0, compared = 0;
   Count unverified = 0, decrypted = 0, rekeyed = 0, new_etags = 0;
   Count failures = 0, differences = 0;
+  std::atomic<bool> needs_cross_check = false;
+  BucketTiming timing;
 };
 
 struct Finding {
@@ -54,6 +57,7 @@ class Report {
   void differ(BucketReport& bucket, const Finding& finding);
   /// Whether `differ` has recorded the key. Only the first `kDifferingKeysMax` keys are remembered.
   bool differs(const BucketReport& bucket, const std::string& key) const;
+  void set_estimate(FinalRunEstimate estimate);
   void end(const Result<>& result);
 
   boost::json::object status() const;

@@ -12,6 +12,16 @@ using SteadyClock = std::chrono::steady_clock;
 
 /// A pause notices an abort after this time at most.
 constexpr std::chrono::milliseconds kAbortPoll{100};
+/// The session's budgets and the number of buckets bound the requests, so none waits for a connection.
+constexpr std::size_t kSourceConnectionsMax = 3 * kTransfersInFlightMax;
+
+/// A client must be destroyed on its io thread.
+std::shared_ptr<outbound::S3Client> owned_by(boost::asio::any_io_executor executor,
+                                             std::unique_ptr<outbound::S3Client> client) {
+  return {client.release(), [executor = std::move(executor)](outbound::S3Client* released) {
+            boost::asio::post(executor, [owned = std::unique_ptr<outbound::S3Client>(released)] {});
+          }};
+}
 
 }  // namespace
 
@@ -21,17 +31,29 @@ Session::Session(Runtime& given_runtime, objects::Store& given_store, Report& gi
       store(given_store),
       report(given_report),
       options(std::move(given_options)),
-      origin_(std::move(origin)) {}
+      transfers(static_cast<std::int64_t>(options.transfers == 0 ? kTransfersInFlightMax : options.transfers)),
+      origin_(std::move(origin)),
+      shared_(runtime.io_threads()) {}
 
-std::shared_ptr<outbound::S3Client> Session::connect(const boost::asio::any_io_executor& executor, std::string bucket,
-                                                     std::string region) {
+std::shared_ptr<outbound::S3Client> Session::connect(std::string bucket, std::string region) {
+  if (options.access.virtual_host) return new_client(std::move(bucket), std::move(region));
+  std::shared_ptr<outbound::S3Client>& shared = shared_.at(Runtime::current());
+  if (!shared) shared = new_client("", options.region);
+  return owned_by(runtime.io(Runtime::current()).get_executor(),
+                  std::make_unique<outbound::S3Client>(*shared, std::move(bucket), std::move(region)));
+}
+
+std::shared_ptr<outbound::S3Client> Session::new_client(std::string bucket, std::string region) {
+  const boost::asio::any_io_executor executor = runtime.io(Runtime::current()).get_executor();
   const outbound::Target target{.origin = origin_,
                                 .ca_pem = options.ca_pem,
+                                .connections_max = kSourceConnectionsMax,
                                 .stall_timeout = std::chrono::seconds(options.timeout_seconds),
                                 .obeys_retry_after = true};
-  auto client = std::make_shared<outbound::S3Client>(
-      executor, target,
-      outbound::S3Bucket{std::move(bucket), std::move(region), options.access_key, options.secret_key, options.access});
+  auto client = owned_by(executor, std::make_unique<outbound::S3Client>(
+                                       executor, target,
+                                       outbound::S3Bucket{std::move(bucket), std::move(region), options.access_key,
+                                                          options.secret_key, options.access}));
   const std::scoped_lock lock(mutex_);
   if (aborted_) client->close();
   std::erase_if(clients_, [](const Client& each) { return each.second.expired(); });
@@ -39,16 +61,22 @@ std::shared_ptr<outbound::S3Client> Session::connect(const boost::asio::any_io_e
   return client;
 }
 
-void Session::abort(Error reason) {
+void Session::abort(Error reason, std::string bucket) {
   const std::scoped_lock lock(mutex_);
   if (aborted_) return;
   reason_ = std::move(reason);
+  failed_bucket_ = std::move(bucket);
   aborted_ = true;
   for (const Client& each : clients_) {
     boost::asio::post(each.first, [weak = each.second] {
       if (const auto client = weak.lock()) client->close();
     });
   }
+}
+
+std::string Session::failed_bucket() const {
+  const std::scoped_lock lock(mutex_);
+  return failed_bucket_;
 }
 
 Result<> Session::running() const {

@@ -36,6 +36,12 @@ constexpr auto kUnsupported = std::to_array<Unsupported>({
     {"logging", "The access logging configuration is not imported."},
 });
 
+std::vector<std::string> setting_subresources() {
+  std::vector<std::string> all{"publicAccessBlock", "policy", "encryption", "tagging", "cors", "lifecycle"};
+  for (const Unsupported& each : kUnsupported) all.emplace_back(each.subresource);
+  return all;
+}
+
 std::string hash_of(const std::string& value) { return value.empty() ? std::string() : sha256(as_bytes(value)); }
 
 std::string value_of(const std::optional<metadata::Entry>& entry) { return entry ? entry->value : std::string(); }
@@ -91,6 +97,7 @@ Task<> Settings::copy(const metadata::Versioning& versioning) {
     metadata::InitialEntry entry{std::string(metadata::kVersioningKind), "", metadata::encode_value(versioning)};
     CO_TRY(co_await write("versioning", std::move(entry)));
   }
+  CO_TRY(co_await source_.prefetch(setting_subresources()));
   CO_TRY(co_await copy_dialect());
   CO_TRY(co_await copy_policy());
   CO_TRY(co_await copy_encryption());

@@ -1,6 +1,7 @@
 #include "source.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <utility>
 
@@ -66,8 +67,8 @@ struct ReadMode {
 
 }  // namespace
 
-Source::Source(Session& session, const boost::asio::any_io_executor& executor, SourceBucket bucket)
-    : session_(session), bucket_(std::move(bucket)), client_(session.connect(executor, bucket_.name, bucket_.region)) {}
+Source::Source(Session& session, SourceBucket bucket)
+    : session_(session), bucket_(std::move(bucket)), client_(session.connect(bucket_.name, bucket_.region)) {}
 
 Request Source::sign(std::string method, const std::string& key, const SourceVersion& version, Fields query,
                      Fields headers) const {
@@ -139,9 +140,21 @@ Task<bool> Source::has_minio_dialect() {
   co_return is_minio_ || response.header(metadata::kDialectHeader) == "minio";
 }
 
-Task<std::optional<std::string>> Source::document(std::string subresource) {
+Task<> Source::fetch_document(std::string subresource) {
   const Request request = client_->sign("GET", {}, {{subresource, ""}}, {});
   CO_TRY_LET(Response response, co_await client_->http().send(request));
+  documents_.insert_or_assign(std::move(subresource), std::move(response));
+  co_return Unit{};
+}
+
+Task<> Source::prefetch(std::vector<std::string> subresources) {
+  const std::function<Task<>(std::size_t)> fetch = [&](std::size_t i) { return fetch_document(subresources[i]); };
+  co_return co_await run_in_window(session_.checks, subresources.size(), 1, fetch);
+}
+
+Task<std::optional<std::string>> Source::document(std::string subresource) {
+  if (!documents_.contains(subresource)) CO_TRY(co_await fetch_document(subresource));
+  Response response = std::move(documents_.extract(subresource).mapped());
   is_minio_ |= response.header("server").starts_with("MinIO");
   was_unserved_ = response.status == 400 && response.body.find("<Code>InvalidArgument<") != std::string::npos;
   std::optional<std::string> found;

@@ -1,8 +1,8 @@
 #pragma once
 
-#include <boost/asio/any_io_executor.hpp>
 #include <cstddef>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,18 +32,20 @@ struct History {
 
 /// Reads one bucket of the source.
 ///
-/// Errors: those of outbound::S3Client. Threads: one coroutine, on the io thread of `executor`.
+/// Errors: those of outbound::S3Client. Threads: the io thread that has created it.
 class Source {
  public:
   using Fields = outbound::S3Client::Fields;
 
-  Source(Session& session, const boost::asio::any_io_executor& executor, SourceBucket bucket);
+  Source(Session& session, SourceBucket bucket);
 
   Task<std::vector<std::string>> bucket_names();
   /// Whether the store lists its buckets at the moment.
   Task<bool> responds();
   /// A subresource of the bucket. Nothing if it is not set, or if the store does not have it.
   Task<std::optional<std::string>> document(std::string subresource);
+  /// Requests these subresources together, for the next call of `document` for each.
+  Task<> prefetch(std::vector<std::string> subresources);
   /// One page. `marker_is_key` is the previous page's Listing::next_is_key.
   Task<Listing> list(const std::string& prefix, const outbound::S3Marker& marker, bool marker_is_key);
   /// Lists a section of a history again, newest first. Errc::source_changed.
@@ -73,13 +75,15 @@ class Source {
  private:
   outbound::Request sign(std::string method, const std::string& key, const SourceVersion& version, Fields query,
                          Fields headers) const;
+  Task<> fetch_document(std::string subresource);
   Task<outbound::Response> read_error(outbound::Download& download) const;
   Error rejection(const outbound::Response& response) const;
   Error read_failure(const outbound::Response& response) const;
 
-  const Session& session_;
+  Session& session_;
   const SourceBucket bucket_;
   const std::shared_ptr<outbound::S3Client> client_;
+  std::map<std::string, outbound::Response> documents_;
   bool is_minio_ = false;
   bool was_unserved_ = false;
 };

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -119,6 +120,9 @@ class Transfer {
   /// Stores the bytes, and completes the command.
   Task<> prepare() {
     if (version_.size_bytes > kObjectBytesMax) co_return client_error(Errc::invalid_request, "it is larger than 5 TiB");
+    Session& session = worker_.session;
+    const Budget::Share share =
+        co_await session.window.acquire(transfer_cost(version_.size_bytes, session.options.bytes_per_second));
     if (version_.size_bytes <= kPieceBytes && etag_parts_.value_or(0) <= 1) {
       CO_TRY(co_await fetch_whole());
     } else {
@@ -441,6 +445,7 @@ Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& ke
 }
 
 Task<metadata::Attributes> read_tags_and_lock(Worker& worker, const std::string& key, const SourceVersion& version) {
+  const auto start = std::chrono::steady_clock::now();
   metadata::Attributes attributes;
   if (worker.destination.object_lock) {
     const Fields none;
@@ -450,6 +455,7 @@ Task<metadata::Attributes> read_tags_and_lock(Worker& worker, const std::string&
     attributes.legal_hold = headers.attributes.legal_hold;
   }
   CO_TRY_LET(attributes.tags, co_await worker.source.tags(key, version));
+  worker.destination.report->timing.note_refresh(std::chrono::steady_clock::now() - start);
   co_return attributes;
 }
 

@@ -11,14 +11,16 @@
 
 namespace firn::importing {
 
-/// The state of one of a bucket's parallel tasks.
+/// The last encryption that was met at the source, and Firn's closest one. Saves a call to the KMS for each version.
+using LastEncryption = std::pair<metadata::Encryption, metadata::Encryption>;
+
+/// The state of the task for one key.
 struct Worker {
   Session& session;
   const Destination& destination;
   Source& source;
+  LastEncryption& last_encryption;
   std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
-  /// The last encryption that it met at the source, and Firn's closest one. Saves a call to the KMS for each version.
-  std::pair<metadata::Encryption, metadata::Encryption> last_encryption = {};
 };
 
 /// Runs when a version's bytes are stored and verified. Returns the version to commit it on top of.

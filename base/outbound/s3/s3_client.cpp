@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "firn/base/ascii.h"
+#include "firn/base/assert.h"
 #include "firn/base/clock.h"
 #include "firn/base/digest.h"
 #include "firn/base/numbers.h"
@@ -64,13 +65,22 @@ Target target_for(Target target, const S3Bucket& bucket) {
 S3Client::S3Client(const boost::asio::any_io_executor& executor, const Target& target, S3Bucket bucket)
     : origin_(origin_of(target.origin, bucket)),
       bucket_(std::move(bucket)),
-      credentials_(std::make_unique<CredentialSource>(executor, target, bucket_)),
-      http_(executor, target_for(target, bucket_)) {}
+      credentials_(std::make_shared<CredentialSource>(executor, target, bucket_)),
+      http_(std::make_shared<Client>(executor, target_for(target, bucket_))) {}
+
+S3Client::S3Client(const S3Client& other, std::string bucket, std::string region)
+    : origin_(other.origin_),
+      bucket_{std::move(bucket), std::move(region), other.bucket_.access_key, other.bucket_.secret_key,
+              other.bucket_.options},
+      credentials_(other.credentials_),
+      http_(other.http_) {
+  FIRN_ASSERT(!bucket_.options.virtual_host);
+}
 
 S3Client::~S3Client() = default;
 
 void S3Client::close() {
-  http_.close();
+  http_->close();
   credentials_->close();
 }
 
@@ -129,7 +139,7 @@ Task<> S3Client::put(const S3Put& put, BodyProducer& body) {
   ChunkedBody encoded(put, body);
   BodyProducer& sent = chunked ? encoded : body;
   const std::uint64_t sent_bytes = chunked ? encoded.encoded_bytes() : put.length_bytes;
-  CO_TRY_LET(const Response response, co_await http_.upload(request, sent_bytes, sent));
+  CO_TRY_LET(const Response response, co_await http_->upload(request, sent_bytes, sent));
   if (!is_success(response)) co_return rejection(response);
   co_return Unit{};
 }
@@ -138,7 +148,7 @@ Task<S3Download> S3Client::get(const std::string& key, S3Range range) {
   Fields headers;
   headers.emplace_back("range", range_header(range));
   Request request = sign("GET", key, {}, std::move(headers));
-  CO_TRY_LET(std::unique_ptr<Download> download, co_await http_.download(std::move(request)));
+  CO_TRY_LET(std::unique_ptr<Download> download, co_await http_->download(std::move(request)));
   if (!is_success(download->head())) {
     Buffer text(kErrorBytesMax);
     CO_TRY_LET(const std::size_t count, co_await download->read(text.span()));
@@ -153,7 +163,7 @@ Task<S3Download> S3Client::get(const std::string& key, S3Range range) {
 
 Task<std::uint64_t> S3Client::head(const std::string& key) {
   const Request request = sign("HEAD", key, {}, {});
-  CO_TRY_LET(const Response response, co_await http_.send(request));
+  CO_TRY_LET(const Response response, co_await http_->send(request));
   if (response.status == 404) co_return client_error(Errc::no_such_key, rejection(response).message);
   if (!is_success(response)) co_return rejection(response);
   const auto bytes = parse_number(response.header("content-length"));
@@ -166,7 +176,7 @@ Task<> S3Client::remove(const std::string& key, const std::string& version_id) {
   Fields query;
   if (!version_id.empty()) query.emplace_back("versionId", version_id);
   const Request request = sign("DELETE", key, std::move(query), {});
-  CO_TRY_LET(const Response response, co_await http_.send(request));
+  CO_TRY_LET(const Response response, co_await http_->send(request));
   if (is_success(response)) co_return Unit{};
   Error failure = rejection(response);
   if (failure.code == Errc::no_such_key || failure.code == Errc::no_such_version) co_return Unit{};
@@ -188,7 +198,7 @@ Task<S3Page> S3Client::list_versions(const std::string& prefix, const S3Marker& 
 
 Task<S3Page> S3Client::list(Fields query) {
   const Request request = sign("GET", {}, std::move(query), {});
-  CO_TRY_LET(const Response response, co_await http_.send(request));
+  CO_TRY_LET(const Response response, co_await http_->send(request));
   if (!is_success(response)) co_return rejection(response);
   std::optional<S3Page> page = parse_listing(response.body);
   if (!page) co_return invalid_response("the response is not an S3 listing");

@@ -36,7 +36,8 @@ constexpr Option kImportOptions[]{
     {"--final", Kind::flag, "", "Cut over each bucket that is equal: enable its lifecycle rules, and end its import."},
     {"--force", Kind::flag, "", "With --final, also cut over buckets that differ."},
     {"--bandwidth", Kind::bytes, "BYTES", "Read at most so many bytes per second, such as 50MiB."},
-    {"--transfers", Kind::number, "N", "Copy so many keys at once. The default is 16.", false, 1, 128},
+    {"--transfers", Kind::number, "N", "Copy so many keys at once. The default is 16 large to 128 small ones.", false,
+     1, 128},
     {"--timeout", Kind::number, "SECONDS", "How long a request may stall. The default is 30.", false, 1, 300},
     {"--region", Kind::text, "REGION", "The region of the endpoint. The default is us-east-1."},
     remote_ca_option("--source-ca-file", "Trust only these PEM certificates for the source."),
@@ -176,6 +177,22 @@ std::string notes(const object& result) {
   return text.empty() ? text : "\nNotes:\n" + text;
 }
 
+/// Rounded up, because an operator plans a downtime with it.
+std::string format_estimate(std::uint64_t ms) {
+  const std::uint64_t seconds = (ms + 999) / 1000, minutes = (seconds + 59) / 60;
+  if (seconds < 120) return format_count(seconds, "second");
+  return minutes < 600 ? format_count(minutes, "minute") : format_count((minutes + 59) / 60, "hour");
+}
+
+/// Without --refresh, the run has not seen how fast the source serves tags under load.
+std::string final_run_estimate(const object& result) {
+  if (!result.contains("final_run_ms")) return {};
+  const auto duration = [&result](const char* name) { return format_estimate(number_in(result, name)); };
+  return fmt::format("Estimated time for --final: {}, or {}{} with --refresh, plus the time to copy new changes.\n",
+                     duration("final_run_ms"), flag_in(result, "refresh_measured") ? "" : "at least ",
+                     duration("final_refresh_run_ms"));
+}
+
 Report render_import(const object& result, const Arguments& arguments) {
   const std::string state = text_at(result, "state");
   if (state == "none") {
@@ -207,6 +224,7 @@ Report render_import(const object& result, const Arguments& arguments) {
     return {text + "The import stopped: " + text_at(result, "error") + "\n",
             arguments.flag("--cancel") ? ExitCode::success : ExitCode::failure};
   }
+  text += final_run_estimate(result);
   if (has_earlier && !flag_in(result, "refresh")) {
     text += "The tags and locks of versions from earlier runs were not compared. --refresh updates them.\n";
   }

@@ -75,6 +75,9 @@ struct S3Page {
 class S3Client {
  public:
   S3Client(const boost::asio::any_io_executor& executor, const Target& target, S3Bucket bucket);
+  /// For another bucket of the same store, with the connections and credentials of `other`. `close` closes both.
+  /// `other` must not use virtual hosts.
+  S3Client(const S3Client& other, std::string bucket, std::string region);
   ~S3Client();
 
   Task<> put(const S3Put& put, BodyProducer& body);
@@ -92,7 +95,7 @@ class S3Client {
   using Fields = Headers;
   /// The signature is computed for each attempt. It does not cover headers that are added to the result.
   Request sign(std::string method, std::string_view key, Fields query, Fields headers) const;
-  Client& http() { return http_; }
+  Client& http() { return *http_; }
   Error rejection(const Response& response) const;
   Error invalid_response(std::string_view reason) const;
 
@@ -102,8 +105,9 @@ class S3Client {
 
   const Origin origin_;
   const S3Bucket bucket_;
-  const std::unique_ptr<CredentialSource> credentials_;
-  Client http_;
+  // Shared by the clients of one store's buckets.
+  const std::shared_ptr<CredentialSource> credentials_;
+  const std::shared_ptr<Client> http_;
 };
 
 }  // namespace firn::outbound

@@ -34,7 +34,7 @@ struct Options {
 /// Threads: io thread 0, except `stop`. Transfers use all io threads.
 /// Durability: each version is committed with a receipt, from which a later run continues. The credential is only in
 /// memory, until the run ends. The last run's report is only in memory too.
-/// Memory: a few listing pages for each transfer, whatever the size of a bucket.
+/// Memory: one transfer window, and a few listing pages for each bucket and key in progress, whatever its size.
 class Importer {
  public:
   Importer(Runtime& runtime, objects::Store& store);
