@@ -7,7 +7,17 @@ import subprocess
 import pytest
 
 from deploy.schema import document_faults
-from deploy.test_kubernetes import GIVEN, TLS, container, hooks_of, is_for_rollback, only, render, rendered
+from deploy.test_kubernetes import (
+    GIVEN,
+    TLS,
+    container,
+    hooks_of,
+    is_for_rollback,
+    is_preparation,
+    only,
+    render,
+    rendered,
+)
 
 pytestmark = pytest.mark.engines
 
@@ -38,9 +48,10 @@ def test_a_rejection_fails_an_upgrade_but_not_a_rollback(tmp_path):
     results = {}
     for job in jobs():
         (step,) = pod_of(job)["spec"]["containers"]
-        if step["name"] == "prepare":
-            done = run([*step["command"], *step["args"]], tmp_path, rejecting)
+        if "--members" in step.get("args", []):
+            done = run([*step["command"], *step["args"]], tmp_path, rejecting, FIRN_ENDPOINT="http://firn")
             assert "rejected prepare" in done.stderr and "store-firn-3.*" in done.stderr
+            assert "With Argo CD, set rollout.prepare=false" in done.stderr
             results[hooks_of(job)[0]] = done.returncode
     assert results == {"pre-upgrade": 1, "pre-rollback": 0}
 
@@ -51,11 +62,31 @@ def test_provisioning_does_not_fail_a_rollback(tmp_path):
     assert done.returncode == 0 and "the rollback continues" in done.stdout
 
 
+def test_no_job_of_a_rollback_waits_for_a_secret():
+    found = [job for job in jobs(*TLS, "--set=users[0].accessKey=spark,users[0].existingSecret=gone")
+             if is_for_rollback(job)]
+    sources = []
+    for pod in (pod_of(job)["spec"] for job in found):
+        sources += [each["valueFrom"]["secretKeyRef"] for each in pod["containers"][0]["env"] if "valueFrom" in each]
+        sources += [each["secret"] for each in pod["volumes"] if "secret" in each]
+    assert [source.get("optional") for source in sources] == [True] * 7
+
+
+def test_the_first_hook_of_an_upgrade_has_a_deadline_and_the_drain_has_none():
+    hooks = sorted((job for job in jobs() if is_preparation(job)),
+                   key=lambda job: int(job["metadata"]["annotations"].get("helm.sh/hook-weight", 0)))
+    assert [job["spec"].get("activeDeadlineSeconds") for job in hooks] == [600, None]
+    pods = [pod_of(job) for job in hooks]
+    for pod in pods:
+        pod["spec"]["containers"][0].update(command=None, args=None)
+    assert pods[0] == pods[1], "the second pod can start if the first can"
+
+
 def test_every_job_takes_resources_labels_and_annotations():
     values = {"resources": {"limits": {"cpu": "2"}}, "labels": {"a": 1}, "annotations": {"b": "2"},
               "podLabels": {"c": True}, "podAnnotations": {"sidecar.istio.io/inject": True}}
     found = jobs(f"--set-json=jobs={json.dumps(values)}")
-    assert len(found) == 5
+    assert len(found) == 6
     for job in found:
         pod = pod_of(job)
         assert pod["spec"]["containers"][0]["resources"] == values["resources"]
@@ -80,7 +111,10 @@ def test_the_hook_can_be_left_out():
 
 
 def test_variables_come_from_secrets():
-    assert container(rendered("--set=envFrom[0].secretRef.name=ldap"))["envFrom"] == [{"secretRef": {"name": "ldap"}}]
+    documents = rendered("--set=envFrom[0].secretRef.name=vault,maintenance=true")
+    offline = [each["spec"]["containers"][0] for each in documents if each["kind"] == "Pod"]
+    sources = [each.get("envFrom") for each in (container(documents), *offline)]
+    assert sources == [[{"secretRef": {"name": "vault"}}]] * 5
 
 
 def test_each_pod_takes_its_zone_from_the_list(tmp_path):

@@ -13,6 +13,7 @@ from deploy.test_kubernetes import (
     container,
     documents_of,
     environment,
+    is_drain,
     is_preparation,
     only,
     render,
@@ -44,11 +45,11 @@ def test_a_forced_rollout_neither_waits_nor_holds():
     assert "FIRN_STOP_WAIT" not in environment(documents)
     assert container(documents)["readinessProbe"]["httpGet"]["path"] == "/firn/health/ready"
     assert only(documents, "StatefulSet")["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] == 60
-    assert "--force" in only(documents, "Job", is_preparation)["spec"]["template"]["spec"]["containers"][0]["args"]
+    assert "--force" in only(documents, "Job", is_drain)["spec"]["template"]["spec"]["containers"][0]["args"]
 
 
 def test_the_hook_needs_no_object_of_the_release_and_is_omitted_where_no_cluster_runs():
-    pod = only(rendered(*TLS), "Job", is_preparation)["spec"]["template"]["spec"]
+    pod = only(rendered(*TLS), "Job", is_drain)["spec"]["template"]["spec"]
     secrets = [each["valueFrom"]["secretKeyRef"] for each in pod["containers"][0]["env"] if "valueFrom" in each]
     assert all(each["optional"] for each in [*secrets, pod["volumes"][0]["secret"]])
     assert "serviceAccountName" not in pod

@@ -62,6 +62,10 @@ def is_preparation(document):
     return "pre-upgrade" in hooks_of(document)
 
 
+def is_drain(document):
+    return document["metadata"]["name"].endswith("-prepare")
+
+
 def is_for_rollback(document):
     return any(hook.endswith("-rollback") for hook in hooks_of(document))
 

@@ -52,6 +52,27 @@ def test_a_released_chart_upgrades_with_reused_and_with_repeated_values(cluster,
     assert server_url(cluster) == "http://new.example.com"
 
 
+def test_an_installation_of_0_4_0_that_never_formed_is_replaced_also_through_kustomize(machine, tmp_path):
+    def uid():
+        return machine.kubectl("-n", "other", "get", "statefulset/firn", "-o", "jsonpath={.metadata.uid}")
+
+    machine.helm("install", "firn", released_chart("0.4.0", tmp_path), "-n", "other", "--create-namespace", UNSCHEDULED)
+    try:
+        command = ("upgrade", "firn", CHART, "-n", "other", "--reuse-values", "--timeout=60s")
+        planned = json.loads(machine.helm(*command, "--dry-run=server", "--output=json"))
+        hooks = [hook["manifest"] for hook in planned["hooks"]]
+        (tmp_path / "all.yaml").write_text("\n---\n".join([planned["manifest"], *hooks]))
+        (tmp_path / "kustomization.yaml").write_text("resources: [all.yaml]")
+        assert machine.kubectl("kustomize", tmp_path).count("kind: StatefulSet") == 2
+
+        before = uid()
+        machine.helm(*command)
+        assert uid() != before
+        assert "firn-init" in machine.kubectl("-n", "other", "get", "jobs")
+    finally:
+        machine.kubectl("delete", "namespace", "other", "--timeout=120s")
+
+
 def test_a_value_that_a_released_chart_ignored_can_be_removed(cluster, tmp_path):
     cluster.helm("install", "firn", released_chart("0.2.0", tmp_path), UNSCHEDULED, SECRETS, "--set=replica=6")
     assert "'replica' not allowed" in upgrade(cluster, "--reuse-values", fails=True)

@@ -162,6 +162,8 @@ rollout:
   force: false
   # false omits the hook that checks the cluster and drains surplus nodes, as Helm's --no-hooks does. For Argo CD.
   prepare: true
+  # An upgrade fails if the pod of that hook cannot start within this time, as with a mistyped image.
+  preflightSeconds: 600
 
 # Applies to all Jobs of the chart: those that create the cluster, prepare a change, and apply buckets and users.
 jobs:

@@ -15,7 +15,7 @@ from harness.steady_clients import SteadyClients
 
 DEPLOY = REPOSITORY / "deploy"
 RELEASES = {"0.1.0": "29113470f482813ec3ce93726001994c745fe6a3", "0.2.0": "a82d9ab3ff747975fcd8e8997b5906e4bb5fe48d",
-            "0.3.0": "2eb47fbbe0ae4314922f8660971284f0447c4339"}
+            "0.3.0": "2eb47fbbe0ae4314922f8660971284f0447c4339", "0.4.0": "fb85f86b3dbe0384d945b173f514b42b065f0e67"}
 DISKS = 24  # Six nodes with four drives each.
 REQUESTS = {"cpu": "100m", "memory": "256Mi"}
 

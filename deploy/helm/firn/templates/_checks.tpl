@@ -25,6 +25,7 @@
 {{- include "firn.checkErasure" . -}}
 {{- include "firn.checkVolumeSize" . -}}
 {{- include "firn.checkVolumeSizeIsKept" . -}}
+{{- include "firn.checkStorageClassIsKept" . -}}
 {{- end -}}
 
 {{/* The drives of one mode do not start in the other. Charts before 0.3.0 ignored `mode`. */}}
@@ -69,6 +70,17 @@
 {{- $installed := (first .).spec.resources.requests.storage | toString -}}
 {{- if ne (include "firn.mebibytes" $installed) (include "firn.mebibytes" $size) -}}
 {{- fail (printf "persistence.size: the claims of a StatefulSet cannot change. Keep %s, and enlarge each claim: kubectl -n %s patch pvc data1-%s-0 -p '{\"spec\":{\"resources\":{\"requests\":{\"storage\":\"%s\"}}}}'" $installed $.Release.Namespace $name $size) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The API server rejects this change too, but not if init.yaml has deleted the StatefulSet. */}}
+{{- define "firn.checkStorageClassIsKept" -}}
+{{- if include "firn.neverFormed" . -}}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .)) -}}
+{{- if ne (.spec.storageClassName | default "") ($.Values.persistence.storageClass | default "") -}}
+{{- fail "persistence.storageClass: the class of a claim cannot change. If this is a new installation, uninstall it, delete its claims, and install it again" -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

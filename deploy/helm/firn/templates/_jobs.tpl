@@ -37,7 +37,7 @@ pending-rollback and rejects every later upgrade. So this one only logs a failur
 
 {{/*
 A pod template that runs a command with the root credential. Takes a dict of root, job, restartPolicy, command (JSON),
-env and annotations, and optionally args, moreEnv, volumes and volumeMounts.
+env and annotations, and optionally args, secretEnv, volumes, volumeMounts and inRollback.
 */}}
 {{- define "firn.jobTemplate" -}}
 {{- $root := .root -}}
@@ -47,11 +47,13 @@ env and annotations, and optionally args, moreEnv, volumes and volumeMounts.
 {{- $selector := include "firn.jobSelector" (list $root .job) | fromYaml -}}
 {{- /* Argo CD also runs this hook before its first sync, when no other object exists. */ -}}
 {{- $runsFirst := eq .job "prepare" -}}
+{{- /* The revision of a rollback may name a Secret that is gone. A pod that waited for it would lock the release. */ -}}
+{{- $needsNoSecret := or $runsFirst (not (empty .inRollback)) -}}
 {{- $volumes := .volumes | default list -}}
 {{- $mounts := .volumeMounts | default list -}}
 {{- if $values.tls.enabled -}}
 {{- /* A standalone server may have a certificate of a public CA. The other pods wait until the Secret exists. */ -}}
-{{- $isOptional := or $runsFirst (not (empty (include "firn.standalone" $root))) -}}
+{{- $isOptional := or $needsNoSecret (not (empty (include "firn.standalone" $root))) -}}
 {{- $secret := dict "secretName" $values.tls.certSecret "items" (list (dict "key" $values.tls.caCrt "path" "ca.crt")) "optional" $isOptional -}}
 {{- $volumes = append $volumes (dict "name" "tls" "secret" $secret) -}}
 {{- $mounts = append $mounts (dict "name" "tls" "mountPath" "/etc/firn/tls" "readOnly" true) -}}
@@ -83,16 +85,18 @@ spec:
         {{- end }}
         - name: FIRN_ROOT_USER
           valueFrom:
-            secretKeyRef: {name: {{ include "firn.secret" $root }}, key: rootUser, optional: {{ $runsFirst }}}
+            secretKeyRef: {name: {{ include "firn.secret" $root }}, key: rootUser, optional: {{ $needsNoSecret }}}
         - name: FIRN_ROOT_PASSWORD
           valueFrom:
-            secretKeyRef: {name: {{ include "firn.secret" $root }}, key: rootPassword, optional: {{ $runsFirst }}}
+            secretKeyRef: {name: {{ include "firn.secret" $root }}, key: rootPassword, optional: {{ $needsNoSecret }}}
         {{- if $values.tls.enabled }}
         - name: CA_FILE
           value: /etc/firn/tls/ca.crt
         {{- end }}
-        {{- with .moreEnv }}
-        {{- toYaml . | nindent 8 }}
+        {{- range .secretEnv }}
+        - name: {{ .variable }}
+          valueFrom:
+            secretKeyRef: {name: {{ .name | quote }}, key: {{ .key | quote }}, optional: {{ $needsNoSecret }}}
         {{- end }}
       resources: {{- include "firn.jobResources" $root | nindent 8 }}
       {{- with $mounts }}
@@ -127,4 +131,35 @@ egress: {{- include "firn.internalEgress" (first .) | nindent 2 }}
 {{/* Not empty if the cluster assigns node numbers. Pods without volumes must found their cluster again by themselves. */}}
 {{- define "firn.assignsNumbers" -}}
 {{- if and .Values.persistence.enabled (not (include "firn.standalone" .)) }}true{{ end -}}
+{{- end -}}
+
+{{- define "firn.initName" -}}
+{{- include "firn.fullname" . | trunc 49 | trimSuffix "-" }}-init
+{{- end -}}
+
+{{/*
+Not empty if the cluster has yet to be created. An upgrade may repeat an installation of which the API server rejected the
+StatefulSet, the Job or both. So the StatefulSet has the annotation firn/init until an upgrade finds the cluster formed.
+*/}}
+{{- define "firn.needsInit" -}}
+{{- if and (include "firn.assignsNumbers" .) (not .Values.maintenance) (not (.Values.joins | default dict).nodes) -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .) -}}
+{{- $wasRequested := dig "metadata" "annotations" "firn/init" "" $installed -}}
+{{- $hasFormed := dig "status" "readyReplicas" 0 $installed -}}
+{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items -}}
+{{- if hasPrefix (print (include "firn.initName" $) "-") .metadata.name -}}
+{{- $hasFormed = or $hasFormed (dig "status" "succeeded" 0 .) -}}
+{{- /* That chart wrote no annotation. */ -}}
+{{- $wasRequested = or $wasRequested (eq (dig "metadata" "labels" "helm.sh/chart" "" $installed) "firn-0.4.0") -}}
+{{- end -}}
+{{- end -}}
+{{- if or .Release.IsInstall (not $installed) (and $wasRequested (not $hasFormed)) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if this upgrade corrects an installation whose pods exist, but have not formed a cluster. */}}
+{{- define "firn.neverFormed" -}}
+{{- if and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .)) -}}
+{{- include "firn.needsInit" . -}}
+{{- end -}}
 {{- end -}}

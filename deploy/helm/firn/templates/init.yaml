@@ -1,14 +1,6 @@
 {{- /* The Job that creates the cluster. It must not expire, or Argo CD would run it again. */}}
-{{- if and (include "firn.assignsNumbers" .) (not .Values.maintenance) (not (.Values.joins | default dict).nodes) }}
-{{- $name := print (include "firn.fullname" . | trunc 49 | trimSuffix "-") "-init" }}
-{{- /* An upgrade may be the repair of an installation that never started, or that the API server rejected. */}}
-{{- $is_needed := or .Release.IsInstall (not (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .))) }}
-{{- range (lookup "batch/v1" "Job" .Release.Namespace "").items }}
-{{- if and (hasPrefix (print $name "-") .metadata.name) (not (dig "status" "succeeded" 0 .)) }}
-{{- $is_needed = true }}
-{{- end }}
-{{- end }}
-{{- if $is_needed }}
+{{- if include "firn.needsInit" . }}
+{{- $name := include "firn.initName" . }}
 {{- $env := dict "FIRN_ENDPOINT" (include "firn.podUrl" (list . (include "firn.scheme" .) 0)) }}
 {{- $template := include "firn.jobTemplate" (dict "root" . "job" "init" "restartPolicy" "OnFailure" "command" (include "firn.hookCommand" (list . "init")) "annotations" (include "firn.outsideMesh" . | fromYaml) "args" (list "--patience" "3600") "env" $env) }}
 apiVersion: batch/v1
@@ -31,5 +23,18 @@ metadata:
   labels: {{- include "firn.labels" . | nindent 4 }}
 spec: {{- include "firn.jobNetworkPolicy" (list . "init") | nindent 2 }}
 {{- end }}
+{{- if and (include "firn.neverFormed" .) (ne (toString (.Values.rollout | default dict).prepare) "false") }}
+---
+{{- /*
+A rolling update waits until each new pod is ready, and none is before all run with the corrected values. So this hook
+has Helm delete the StatefulSet, which the upgrade then creates again. The claims stay.
+*/}}
+{{- $stateful := include (print .Template.BasePath "/statefulset.yaml") . | fromYaml }}
+{{- $_ := set $stateful.spec "replicas" 0 }}
+{{- /* Helm fills it in. Kustomize, as a post-renderer, rejects two objects with the same name and namespace. */}}
+{{- $_ := unset $stateful.metadata "namespace" }}
+{{- $_ := set $stateful.metadata.annotations "helm.sh/hook" "pre-upgrade" }}
+{{- $_ := set $stateful.metadata.annotations "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
+{{ toYaml $stateful }}
 {{- end }}
 {{- end }}

@@ -9,7 +9,7 @@
 {{- range $node := until (include "firn.replicas" . | int) }}
 {{- $spec := deepCopy $stateful.spec.template.spec }}
 {{- $spec = omit $spec "affinity" "topologySpreadConstraints" | merge (dict "hostname" (printf "%s-%d" $name $node) "terminationGracePeriodSeconds" 1) }}
-{{- $container := pick (first $spec.containers) "image" "imagePullPolicy" "env" "resources" "securityContext" "volumeMounts" }}
+{{- $container := pick (first $spec.containers) "image" "imagePullPolicy" "env" "envFrom" "resources" "securityContext" "volumeMounts" }}
 {{- $_ := set $container "name" "firn" }}
 {{- $_ := set $container "command" (list "sleep" "infinity") }}
 {{- $_ := set $container "volumeMounts" (append $container.volumeMounts (dict "name" "tmp" "mountPath" "/tmp")) }}

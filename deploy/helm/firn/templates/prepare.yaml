@@ -13,17 +13,22 @@
 {{- $command := include "firn.hookCommand" (list . "prepare") }}
 {{- $upgrade := dict "name" $name "hook" "pre-upgrade" "command" $command "args" (include "firn.forcesRollout" . | empty | ternary $pool (prepend $pool "--force")) }}
 {{- $rollback := dict "name" (print $fullname "-rollback") "hook" "pre-rollback" "command" (include "firn.neverFailing" (list (fromJsonArray $command) 0)) "args" (concat (list "--force" "--stall-timeout" "60") $pool) }}
-{{- range list $upgrade $rollback }}
+{{- /* A drain may take days, so only this first Job can have a deadline. It fails if its pod cannot start. */}}
+{{- $preflight := dict "name" (print $fullname "-preflight") "hook" "pre-upgrade" "command" `["true"]` "weight" -1 "deadline" ((.Values.rollout | default dict).preflightSeconds | default 600) }}
+{{- range include "firn.neverFormed" . | empty | ternary (list $preflight $upgrade $rollback) (list $rollback) }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .name }}
   namespace: {{ $.Release.Namespace }}
-  {{- $annotations := dict "helm.sh/hook" .hook "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-failed" }}
+  {{- $annotations := dict "helm.sh/hook" .hook "helm.sh/hook-weight" (.weight | default 0) "helm.sh/hook-delete-policy" "before-hook-creation" "helm.sh/hook-output-log-policy" "hook-failed" }}
   {{- include "firn.jobMetadata" (list $ $annotations) | nindent 2 }}
 spec:
   backoffLimit: 0
+  {{- with .deadline }}
+  activeDeadlineSeconds: {{ int . }}
+  {{- end }}
   ttlSecondsAfterFinished: 86400
   template: {{- include "firn.jobTemplate" (merge (pick . "command" "args") $pod) | nindent 4 }}
 {{- end }}

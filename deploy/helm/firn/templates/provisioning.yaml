@@ -21,21 +21,21 @@ data:
 {{- if .existingSecret }}
 {{- $source = dict "name" (tpl .existingSecret $) "key" (.existingSecretKey | default "secretKey") }}
 {{- end }}
-{{- $secretKeys = append $secretKeys (dict "name" (printf "SECRET_KEY_%d" $index) "valueFrom" (dict "secretKeyRef" $source)) }}
+{{- $secretKeys = append $secretKeys (set $source "variable" (printf "SECRET_KEY_%d" $index)) }}
 {{- end }}
 {{- /* A mesh may require its sidecar here. A native sidecar ends with the Job. */}}
 {{- $mesh := dict }}
 {{- if semverCompare ">=1.29.0-0" .Capabilities.KubeVersion.Version }}
 {{- $mesh = dict "sidecar.istio.io/nativeSidecar" "true" "config.alpha.linkerd.io/proxy-enable-native-sidecar" "true" }}
 {{- end }}
-{{- $pod := dict "root" . "job" "provision" "restartPolicy" "Never" "env" (dict "FIRN_ENDPOINT" (include "firn.serviceUrl" .)) "moreEnv" $secretKeys "annotations" $mesh }}
+{{- $pod := dict "root" . "job" "provision" "restartPolicy" "Never" "env" (dict "FIRN_ENDPOINT" (include "firn.serviceUrl" .)) "secretEnv" $secretKeys "annotations" $mesh }}
 {{- /* /tmp holds a secret key for a moment. */}}
 {{- $_ := set $pod "volumes" (list (dict "name" "provision" "configMap" (dict "name" $name)) (dict "name" "tmp" "emptyDir" (dict "medium" "Memory"))) }}
 {{- $_ := set $pod "volumeMounts" (list (dict "name" "provision" "mountPath" "/provision" "readOnly" true) (dict "name" "tmp" "mountPath" "/tmp")) }}
 {{- $command := list "sh" "/provision/provision.sh" }}
 {{- $upgrade := dict "name" $name "hook" "post-install,post-upgrade" "command" (toJson $command) }}
 {{- /* It ends within Helm's default timeout of five minutes, even if no node is ready. */}}
-{{- $rollback := dict "name" (print $fullname "-reprovision") "hook" "post-rollback" "command" (include "firn.neverFailing" (list $command 120)) }}
+{{- $rollback := dict "name" (print $fullname "-reprovision") "hook" "post-rollback" "inRollback" true "command" (include "firn.neverFailing" (list $command 120)) }}
 {{- range list $upgrade $rollback }}
 ---
 apiVersion: batch/v1
@@ -49,7 +49,7 @@ spec:
   backoffLimit: 3
   activeDeadlineSeconds: 3600
   ttlSecondsAfterFinished: 86400
-  template: {{- include "firn.jobTemplate" (merge (pick . "command") $pod) | nindent 4 }}
+  template: {{- include "firn.jobTemplate" (merge (pick . "command" "inRollback") $pod) | nindent 4 }}
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---

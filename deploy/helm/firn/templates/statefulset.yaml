@@ -18,7 +18,7 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace }}
   labels: {{- include "firn.labels" . | nindent 4 }}
-  {{- with .Values.additionalAnnotations }}
+  {{- with merge (include "firn.needsInit" . | empty | ternary dict (dict "firn/init" "requested")) (.Values.additionalAnnotations | default dict) }}
   annotations: {{- include "firn.strings" . | nindent 4 }}
   {{- end }}
 spec:
