@@ -15,6 +15,8 @@ CheckFunction check_kept_versions, check_quotas;
 namespace {
 
 constexpr std::chrono::seconds kEveryPoll{0}, kBriefly{2};
+/// For a check that finds its problem only by a timeout, which a status request does not wait for.
+constexpr std::chrono::seconds kBeforeOutdated{15};
 
 constexpr Check kChecks[]{
     {.name = "node", .scope = Scope::node, .run = check_node, .period = kEveryPoll, .reads_metadata = false},
@@ -23,7 +25,7 @@ constexpr Check kChecks[]{
     {.name = "quotas", .scope = Scope::cluster, .run = check_quotas, .reuse = kBriefly},
     {.name = "reconciliation", .scope = Scope::cluster, .run = check_reconciliation},
     {.name = "keys", .scope = Scope::node, .run = check_keys, .reuse = kBriefly},
-    {.name = "sites", .scope = Scope::node, .run = check_sites, .reuse = kBriefly},
+    {.name = "sites", .scope = Scope::node, .run = check_sites, .period = kBeforeOutdated, .reuse = kBriefly},
     {.name = "tiers", .scope = Scope::node, .run = check_tiers, .reuse = kBriefly},
     {.name = "tier recovery", .scope = Scope::cluster, .run = check_tier_recovery},
     {.name = "replication targets", .scope = Scope::cluster, .run = check_replication_targets, .reuse = kBriefly},

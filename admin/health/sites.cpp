@@ -32,6 +32,22 @@ void check_replica(const std::string& bucket, const boost::json::value& replica,
   }
 }
 
+/// The end of the message for an unreachable site.
+std::string describe_backlog(const boost::json::object& status, const std::string& site) {
+  std::uint64_t changes = 0, syncs = 0;
+  for (const auto& bucket : status.at("buckets").as_array()) {
+    for (const auto& replica : bucket.at("replicas").as_array()) {
+      const auto* const backlog = replica.as_object().if_contains("backlog");
+      if (backlog == nullptr || text_field(replica, "site") != site) continue;
+      changes += backlog->at("changes").to_number<std::uint64_t>();
+      if (backlog->at("sync_pending").as_bool()) ++syncs;
+    }
+  }
+  if (changes == 0 && syncs == 0) return "";
+  return fmt::format(". It has not confirmed {}{}", count_of(changes, "change"),
+                     syncs == 0 ? "" : " and the sync of " + count_of(syncs, "bucket"));
+}
+
 }  // namespace
 
 Task<> check_sites(const Context& context, Findings& findings) {
@@ -42,7 +58,8 @@ Task<> check_sites(const Context& context, Findings& findings) {
     const std::string known = fmt::format("site {} is unreachable: ", name);
     const std::string cause = problem.substr(problem.starts_with(known) ? known.size() : 0);
     findings.add("site_unreachable", name,
-                 fmt::format("A call to site {}{} failed: {}", name, context.on_node(), cause));
+                 fmt::format("A call to site {}{} failed: {}{}", name, context.on_node(), cause,
+                             describe_backlog(status, name)));
   }
   for (const auto& bucket : status.at("buckets").as_array()) {
     // A writer's holes never end. The operator accepts them by ending the pause of the promotion.

@@ -74,6 +74,7 @@ def test_a_replica_syncs_falls_behind_and_loses_contact(open_console, make_serve
         east.s3.put_object(Bucket="lake", Key=key, Body=os.urandom(4 << 20))
     refresh(page)
     expect(lake).to_contain_text(re.compile(r"Unknown since \d{4}-\d\d-\d\d \d\d:\d\d:\d\d"))
+    expect(lake).to_contain_text(re.compile(r"(At most|A pending sync and) \d+ changes, "))
     expect(row_of(page, "Sites", "west")).to_contain_text("No contact")
     expect(page.get_by_text("No contact with 1 site.")).to_be_visible()
     check_page(page, "sites-unreachable")

@@ -5,7 +5,7 @@ import time
 import pytest
 
 from harness import site_proxy, sites
-from harness.health import raised
+from harness.health import problems, raised
 from harness.sites import Site, contents, eventually
 
 make_site, proxy_for = sites.make_site, site_proxy.proxy_for
@@ -94,6 +94,51 @@ def test_the_lag_is_exact_and_then_unknown_without_contact(linked):
     to_west.heal()
     west.settle()
     assert contents(west.s3, "lake") == contents(east.s3, "lake")
+
+
+def test_the_writer_shows_what_an_unreachable_replica_has_not_confirmed(linked):
+    east, west, to_east, to_west = linked
+    assert "backlog" not in replica(east)
+
+    def backlog_without_contact():
+        to_west.heal()
+        polls = to_west.calls["summary"]
+        eventually(lambda: to_west.calls["summary"] > polls + 1)
+        to_west.cut()
+        return replica(east)["backlog"]
+
+    eventually(lambda: backlog_without_contact() == {"changes": 0, "bytes": 0, "seconds": 0, "sync_pending": False})
+    to_east.cut()
+    before = now_ms()
+    east.s3.put_object(Bucket="lake", Key="a", Body=bytes(1000))
+    east.s3.put_object(Bucket="lake", Key="b", Body=bytes(50_000))
+    east.s3.delete_object(Bucket="lake", Key="first")
+    east.s3.create_bucket(Bucket="new")
+    backlog = eventually(lambda: (found := replica(east)["backlog"])["seconds"] > 0 and found)
+    assert (backlog["changes"], backlog["bytes"]) == (3, 51_000) and backlog["seconds"] <= (now_ms() - before) // 1000
+    assert "backlog" not in replica(west)
+    (new,) = eventually(lambda: [row for row in east.replicas("west", "new") if "backlog" in row])
+    assert new["backlog"]["sync_pending"]
+    text = east.firn.text("site", "status")
+    assert "at most 3 changes, 49.8 KiB" in text and "a pending sync and 0 changes" in text
+    eventually(lambda: "3 changes and the sync of 1 bucket" in raised(east.server, "site_unreachable")["message"])
+    measured = metrics_when(east, "firn_site_backlog_changes" + LAKE, 3)
+    assert measured["firn_site_backlog_bytes" + LAKE] == 51_000
+
+    to_east.heal()
+    to_west.heal()
+    east.settle()
+    assert "backlog" not in replica(east)
+
+
+@pytest.mark.faults_only
+def test_the_first_status_after_half_a_minute_of_silence_names_the_site(linked):
+    east, _, _, to_west = linked
+    assert not problems(east.server, "site_unreachable")
+    to_west.hang()
+    time.sleep(33)  # A request would start the check.
+    codes = [each["code"] for each in problems(east.server)]
+    assert "site_unreachable" in codes and "check_failed" not in codes
 
 
 def test_both_sides_report_a_removal_that_only_one_has_made(linked):

@@ -175,7 +175,7 @@ Task<> add_expiry_rules(json::object& result, const json::value& status, metadat
   co_return Unit{};
 }
 
-/// The links to the other sites, and the backlog of all replicas. An unreachable one counts with its last known lag.
+/// The links to the other sites, and the backlog of all replicas, as far as this site knows it.
 json::object metrics_json(const json::value& status) {
   json::object links;
   for (const json::value& site : rows_in(status, "sites")) {
@@ -188,7 +188,8 @@ json::object metrics_json(const json::value& status) {
   std::uint64_t changes = 0, bytes = 0;
   for (const json::value& bucket : rows_in(status, "buckets")) {
     for (const json::value& replica : rows_in(bucket, "replicas")) {
-      const json::value* const last = replica.as_object().if_contains("last_known_lag");
+      const json::value* last = replica.as_object().if_contains("backlog");
+      if (last == nullptr) last = replica.as_object().if_contains("last_known_lag");
       changes += last != nullptr ? number_in(*last, "changes") : number_in(replica, "lag_changes");
       bytes += last != nullptr ? number_in(*last, "bytes") : number_in(replica, "lag_bytes");
     }

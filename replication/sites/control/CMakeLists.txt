@@ -1,4 +1,6 @@
 target_sources(firn_replication PRIVATE
+  backlog.cpp
+  backlog.h
   bucket_pass.cpp
   bucket_pass.h
   consumers.cpp

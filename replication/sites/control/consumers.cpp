@@ -65,7 +65,8 @@ struct Plan {
       const std::string name = std::string(metadata::kPeerConsumerPrefix) + to_string(peer.id);
       const auto consumer = std::ranges::find(consumers, name, &Consumer::name);
       if (consumer == consumers.end()) {
-        command.consumers.push_back({.action = Action::add, .name = name, .holds_bytes = true});
+        // It counts as scanning until a summary shows the peer's complete copy.
+        command.consumers.push_back({.action = Action::add, .name = name, .scan = true, .holds_bytes = true});
         continue;
       }
       if (const SiteView* view = find_view(views, peer.id)) follow_peer(own, *view, *consumer, command);
@@ -85,7 +86,7 @@ struct Plan {
     const std::optional<Position> target = needless_through(own, *theirs);
     if (!target) return;
     if (consumer.lost) {
-      command.consumers.push_back(metadata::restart_at_head(consumer));
+      command.consumers.emplace_back(metadata::restart_at_head(consumer)).scan = true;
       return;
     }
     const bool scanning = theirs->binding.sync.has_value();

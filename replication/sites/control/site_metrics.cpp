@@ -58,6 +58,14 @@ void SiteMetrics::add_replica(const std::string& bucket, const ReplicaStatus& re
   set("firn_site_lag_bytes", "Bytes of the versions that a replica has not applied", labels, replica.lag_bytes);
   set("firn_site_lag_seconds", "Age of the oldest change that a replica has not applied", labels, replica.lag_seconds);
   set("firn_site_holes", "Versions that an operator skipped at a replica", labels, replica.holes);
+  // The numbers of a pending sync are not all that a failover would lose.
+  if (const auto& backlog = replica.backlog; backlog && !backlog->sync_pending) {
+    set("firn_site_backlog_changes", "Changes that an unreachable replica has not confirmed", labels, backlog->changes);
+    set("firn_site_backlog_bytes", "Bytes of the versions that an unreachable replica has not confirmed", labels,
+        backlog->bytes);
+    set("firn_site_backlog_seconds", "Age of the oldest change that an unreachable replica has not confirmed", labels,
+        backlog->seconds);
+  }
 }
 
 void SiteMetrics::set(const char* name, const char* help, const MetricLabels& labels,

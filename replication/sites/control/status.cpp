@@ -9,6 +9,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "control/backlog.h"
 #include "control/inspection.h"
 #include "control/local_buckets.h"
 #include "control/peer_rights.h"
@@ -67,6 +68,10 @@ class Survey {
       auto& facts = open.evidence.at_replica;
       if (facts && valid_deletion(views_, facts->occupant) != nullptr) facts.reset();
       judge_replica(open.evidence, status_.buckets[open.bucket].replicas[open.replica]);
+    }
+    CO_TRY_LET(const auto backlogs, co_await read_backlogs(services_, absent_));
+    for (std::size_t i = 0; i < backlogs.size(); ++i) {
+      status_.buckets[absent_rows_[i].first].replicas[absent_rows_[i].second].backlog = backlogs[i];
     }
     list_pending();
     std::ranges::stable_sort(status_.buckets, {}, &BucketStatus::name);
@@ -159,6 +164,10 @@ class Survey {
       }
       if (view == nullptr) {
         set_unknown(row, site.id, site.name);
+        if (written != nullptr && term.writer.id == membership_.self) {
+          absent_.push_back({written, site.id});
+          absent_rows_.emplace_back(status_.buckets.size(), bucket.replicas.size());
+        }
       } else if (writer == nullptr) {
         set_unknown(row, term.writer.id, bucket.writer);
         if (copy != nullptr && site.id == membership_.self)
@@ -253,6 +262,8 @@ class Survey {
   std::map<Uuid, Contact> contacts_;
   std::map<Uuid, Inquiry> inquiries_;
   std::deque<Open> open_;
+  std::vector<AbsentReplica> absent_;
+  std::vector<std::pair<std::size_t, std::size_t>> absent_rows_;  ///< The bucket and the replica of each.
   std::unordered_set<Uuid> listed_;
 };
 

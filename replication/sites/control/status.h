@@ -21,12 +21,20 @@ struct SyncProgress {
   std::optional<std::uint64_t> total_versions = {}, total_bytes = {};
 };
 
+/// The changes that an unreachable replica has not confirmed to its writer. It may have applied some of them.
+struct Backlog {
+  std::uint64_t changes = 0;
+  std::optional<std::uint64_t> bytes = {}, seconds = {};
+  bool sync_pending = false;  ///< It has not confirmed the end of a sync, so it may also lack everything older.
+};
+
 struct ReplicaStatus {
   std::string site;
   ReplicaState state = ReplicaState::unknown;
   std::optional<std::uint64_t> lag_changes = {}, lag_bytes = {}, lag_seconds = {};
   std::optional<UnixMs> unknown_since_ms = {};
   std::optional<KnownLag> last_known_lag = {};  ///< For this site's replica, while the writer is unreachable.
+  std::optional<Backlog> backlog = {};          ///< At the writer, while the replica is unreachable.
   std::optional<SyncProgress> sync = {};
   std::string problem = {};
   std::optional<std::uint64_t> holes = {}, resyncs = {};

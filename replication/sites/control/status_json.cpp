@@ -34,6 +34,12 @@ json::object to_json(const ReplicaStatus& replica) {
   if (const auto& lag = replica.last_known_lag) {
     row["last_known_lag"] = json::object{{"changes", lag->changes}, {"bytes", lag->bytes}};
   }
+  if (const auto& backlog = replica.backlog) {
+    row["backlog"] = json::object{{"changes", backlog->changes},
+                                  {"bytes", or_null(backlog->bytes)},
+                                  {"seconds", or_null(backlog->seconds)},
+                                  {"sync_pending", backlog->sync_pending}};
+  }
   if (const auto& sync = replica.sync) {
     row["sync"] = json::object{{"versions", sync->versions},
                                {"bytes", sync->bytes},

@@ -48,20 +48,30 @@ std::string sites_text(const object& status, std::string& notes) {
   return table.text();
 }
 
+/// `prefix` begins the names of the fields.
+std::string amount_text(const object& row, const std::string& prefix) {
+  std::string text = format_count(number_in(row, prefix + "changes"), "change");
+  if (is_known(row, prefix + "bytes")) text += ", " + format_bytes(number_in(row, prefix + "bytes"));
+  if (is_known(row, prefix + "seconds")) text += ", " + format_duration(number_in(row, prefix + "seconds"));
+  return text;
+}
+
+std::string backlog_text(const object& backlog) {
+  const std::string amount = number_in(backlog, "changes") == 0 ? "0 changes" : amount_text(backlog, "");
+  return (flag_in(backlog, "sync_pending") ? "a pending sync and " : "at most ") + amount;
+}
+
 std::string lag_text(const object& replica) {
   const std::string state = text_at(replica, "state");
   if (state == "in_sync") return "none";
-  if (state == "unknown") {
-    if (!is_known(replica, "unknown_since_unix_ms")) return "unknown";
-    std::string text = "unknown since " + format_time(number_in(replica, "unknown_since_unix_ms"));
-    if (!is_known(replica, "last_known_lag")) return text;
-    return text + ", at least " + format_count(number_in(object_at(replica, "last_known_lag"), "changes"), "change");
+  if (state != "unknown") return is_known(replica, "lag_changes") ? amount_text(replica, "lag_") : "-";
+  std::string text = "unknown";
+  if (is_known(replica, "unknown_since_unix_ms")) {
+    text += " since " + format_time(number_in(replica, "unknown_since_unix_ms"));
   }
-  if (!is_known(replica, "lag_changes")) return "-";
-  std::string text = format_count(number_in(replica, "lag_changes"), "change");
-  if (is_known(replica, "lag_bytes")) text += ", " + format_bytes(number_in(replica, "lag_bytes"));
-  if (is_known(replica, "lag_seconds")) text += ", " + format_duration(number_in(replica, "lag_seconds"));
-  return text;
+  if (is_known(replica, "backlog")) return text + ", " + backlog_text(object_at(replica, "backlog"));
+  if (!is_known(replica, "last_known_lag")) return text;
+  return text + ", at least " + format_count(number_in(object_at(replica, "last_known_lag"), "changes"), "change");
 }
 
 std::string state_text(const object& replica) {

@@ -38,11 +38,19 @@ function SyncProgress({ row, sync }: { row: Row; sync: NonNullable<Replica["sync
   );
 }
 
+function describeLag(changes: number, bytes: number | null, seconds: number | null) {
+  if (changes === 0) return "0 changes";
+  const parts = [plural(changes, "change")];
+  if (bytes !== null) parts.push(formatBytes(bytes));
+  if (seconds !== null) parts.push(seconds < 1 ? "under 1 s" : formatDuration(seconds * 1000));
+  return parts.join(", ");
+}
+
 /** A lag that is not known never appears as zero. */
 function Lag({ row }: { row: Row }) {
   if (row.state === "in_sync") return "None";
   if (row.state === "unknown") {
-    const known = row.last_known_lag;
+    const { last_known_lag: known, backlog } = row;
     return (
       <>
         Unknown
@@ -51,6 +59,12 @@ function Lag({ row }: { row: Row }) {
             {" "}
             since <Time ms={row.unknown_since_unix_ms} />
           </>
+        )}
+        {backlog && (
+          <Remark>
+            {backlog.sync_pending ? "A pending sync and" : "At most"}{" "}
+            {describeLag(backlog.changes, backlog.bytes, backlog.seconds)}
+          </Remark>
         )}
         {!!known?.changes && (
           <Remark>
@@ -62,10 +76,7 @@ function Lag({ row }: { row: Row }) {
   }
   if (row.sync) return <SyncProgress row={row} sync={row.sync} />;
   if (row.lag_changes === null) return "Unknown";
-  const parts = [plural(row.lag_changes, "change")];
-  if (row.lag_bytes !== null) parts.push(formatBytes(row.lag_bytes));
-  if (row.lag_seconds !== null) parts.push(row.lag_seconds < 1 ? "under 1 s" : formatDuration(row.lag_seconds * 1000));
-  return parts.join(", ");
+  return describeLag(row.lag_changes, row.lag_bytes, row.lag_seconds);
 }
 
 function State({ row }: { row: Row }) {

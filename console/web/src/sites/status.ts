@@ -21,6 +21,7 @@ export interface Replica {
   problem: string;
   holes: number | null;
   last_known_lag?: { changes: number; bytes: number };
+  backlog?: { changes: number; bytes: number | null; seconds: number | null; sync_pending: boolean };
   sync?: { versions: number; bytes: number; total_versions: number | null; total_bytes: number | null };
 }
 
