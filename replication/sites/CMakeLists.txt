@@ -3,7 +3,7 @@ firn_library(replication
   HEADERS
     include/firn/replication/services.h
   DEPS base hash gateway identity jobs metadata_client objects outbound
-  LINKS OpenSSL::Crypto
+  LINKS OpenSSL::Crypto ZSTD::zstd
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 add_subdirectory(control)

@@ -42,6 +42,7 @@ firn_fuzzer(fuzz_shard_frame SOURCES shard_frame.cpp PRIVATE_OF volume_wire)
 firn_fuzzer(fuzz_shard_record SOURCES shard_record.cpp pages.h PRIVATE_OF volume)
 firn_fuzzer(fuzz_signature_v4 SOURCES signature_v4.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_scan_request SOURCES scan_request.cpp DEPS iceberg_planning)
+firn_fuzzer(fuzz_site_delta SOURCES site_delta.cpp PRIVATE_OF replication)
 firn_fuzzer(fuzz_site_messages SOURCES site_messages.cpp PRIVATE_OF replication)
 firn_fuzzer(fuzz_site_replay
   SOURCES site_replay.cpp ../unit/metadata/map_state.cpp ../unit/metadata/map_state.h

@@ -38,7 +38,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   round_trip<CallFailure>(bytes);
   round_trip<ReadBytes>(bytes);
   round_trip<BodyToken>(bytes);
-  round_trip_calls<BeginSync, ReadLog, ReadSettings, ReadVersions, ReadSummary, HashRanges>(bytes);
+  round_trip_calls<BeginSync, ReadLog, ReadSettings, ReadVersions, ReadBodies, ReadDelta, ReadSummary, HashRanges>(
+      bytes);
 
   ComparedPages pages;
   if (!decode_call(bytes, pages)) return 0;

@@ -15,8 +15,9 @@ METRICS = ["--metrics-public"]
 RECEIVED = "firn_site_replicated_bytes_total"
 # Inline, sent with a page, and streamed.
 SIZES = (300, 40_000, 400_000)
-# The largest body that comes with a page. 16 of them fill one.
-PAGE_BODY_BYTES = 256 << 10
+PAGE_ROWS = 1000
+# The largest inline body. 256 of them fill a page.
+INLINE_BYTES = 16 << 10
 
 
 def fill(site, bucket, bodies):

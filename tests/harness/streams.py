@@ -110,8 +110,9 @@ class Stream(TableWriter):
     def set(self, properties):
         self.update({"action": "set-properties", "updates": {name: str(value) for name, value in properties.items()}})
 
-    def register_history(self, snapshots, size, every_ms=10_000):
-        """Replaces the history by empty snapshots that end now. Notes in them bring the file to about `size`."""
+    def register_history(self, snapshots, size, every_ms=10_000, rng=None):
+        """Replaces the history by empty snapshots that end now. Notes in them bring the file to about `size`.
+        With `rng`, the notes are random, so the file compresses to half at best."""
         path = self.store("metadata", "-list.avro", LIST_WRITER.file([], {"format-version": 2, "snapshot-id": 1}))
         history = [
             {
@@ -137,7 +138,7 @@ class Stream(TableWriter):
             each["summary"]["engine-note"] = ""
         note = "n" * ((size - len(json.dumps(document, separators=(",", ":")))) // snapshots)
         for each in history:
-            each["summary"]["engine-note"] = note
+            each["summary"]["engine-note"] = rng.randbytes(len(note) // 2).hex() if rng else note
         location = f"{document['location']}/metadata/00000-{uuid.uuid4()}.metadata.json"
         self.objects.put(location, json.dumps(document, separators=(",", ":")).encode())
         self.rest.ok(

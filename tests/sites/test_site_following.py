@@ -9,8 +9,8 @@ import pytest
 from harness import records
 from harness.server import FirnServer
 from harness.site_following import (
+    INLINE_BYTES,
     METRICS,
-    PAGE_BODY_BYTES,
     RECEIVED,
     SIZES,
     History,
@@ -67,7 +67,8 @@ def linked(request, shared_sites):
 def test_a_reader_sees_only_states_of_the_writer_in_order_also_during_a_resync(linked, seed, rng):
     east, west, proxy = linked
     keys = [f"k{i:02}" for i in range(40)]
-    fill(east, "states", {f"{key}-constant": rng.randbytes(PAGE_BODY_BYTES) for key in keys})  # Three pages of a scan.
+    constant = {f"{key}-{i}": rng.randbytes(INLINE_BYTES) for key in keys for i in range(7)}
+    fill(east, "states", constant)  # Two pages of a scan.
     east.settle(bucket="states")
     history = History(east, "states", keys, seed)
     reader, gate = HistoryReader(west, history).start(), PageGate(proxy)

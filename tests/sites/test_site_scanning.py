@@ -13,7 +13,7 @@ from harness.cluster import clock_of
 from harness.lifecycle_rules import PAST, SHORT_DAY, put_rules, rule
 from harness.site_following import (
     METRICS,
-    PAGE_BODY_BYTES,
+    PAGE_ROWS,
     RECEIVED,
     History,
     PageGate,
@@ -30,13 +30,22 @@ from harness.sites import Site, eventually, make_site  # noqa: F401
 
 
 def create_pages(site, rng, pages, versions=1):
-    """The bucket "data" with enough objects for that many pages of a scan. Returns the keys."""
+    """The bucket "data" with 16 objects in each of that many pages of a scan. Returns the keys.
+
+    Noncurrent delete markers fill the pages. With one version, versioning is then suspended, so writes replace objects.
+    """
+    def set_versioning(status):
+        site.s3.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": status})
+
     site.s3.create_bucket(Bucket="data")
-    if versions > 1:
-        site.s3.put_bucket_versioning(Bucket="data", VersioningConfiguration={"Status": "Enabled"})
+    set_versioning("Enabled")
     keys = [f"key-{i:03}" for i in range(16 * pages // versions)]
     for _ in range(versions):
-        fill(site, "data", {key: rng.randbytes(PAGE_BODY_BYTES) for key in keys})
+        for _ in range(PAGE_ROWS // 16 - 1):
+            site.s3.delete_objects(Bucket="data", Delete={"Objects": [{"Key": key} for key in keys], "Quiet": True})
+        if versions == 1:
+            set_versioning("Suspended")
+        fill(site, "data", {key: rng.randbytes(200_000) for key in keys})
     return keys
 
 

@@ -91,6 +91,7 @@ def test_a_site_reads_only_the_buckets_that_it_takes(make_site):
     with pytest.raises(KeyError):
         limited.bucket("secret")
     for call, *members in [("begin-sync",), ("log", head), ("settings",), ("versions",), ("bytes", token, 0, 6),
+                           ("bodies", (token, 6)), ("delta", (token, 6)),
                            ("verify-page",), ("verify-hash",)]:
         with pytest.raises(CallFailed, match="access_denied: site west may not read the bucket secret"):
             limited.call(call, secret, *members)
@@ -98,6 +99,9 @@ def test_a_site_reads_only_the_buckets_that_it_takes(make_site):
         limited.call("versions", (b"shared", secret[1]))
     with pytest.raises(CallFailed, match="source_changed"):
         limited.call("bytes", shared, token, 0, 6)
+    with pytest.raises(CallFailed, match="source_changed"):
+        limited.call("delta", shared, (token, 6))
+    assert decode(limited.call("bodies", shared, (token, 6)))[1] == [b""]
     with pytest.raises(CallFailed, match="invalid_range"):
         full.call("bytes", secret, token, 1, 2**64 - 1)
 
@@ -121,6 +125,13 @@ def test_a_token_outlives_overwrites_and_deletes(pair):
     for key, body in bodies.items():
         assert client.call("bytes", bucket, tokens[key], 1, len(body) - 2) == body[1:-1]
         assert len(tokens[key]) < 100
+
+    assert decode(decode(client.call("bodies", bucket, (tokens["deleted"], MIB)))[1][0])[1] == [bodies["deleted"]]
+    too_many = encode(bucket) + encode(None, (tokens["inline"], 5)) * 65
+    for call, body in [("bodies", too_many), ("bodies", encode(bucket, (tokens["deleted"], MIB + 1))),
+                       ("delta", encode(bucket, (tokens["deleted"], 16 * MIB + 1)))]:
+        with pytest.raises(CallFailed, match="bad_request: .* too large"):
+            client.send(call, body, client.headers(call, body))
 
     client.call("begin-sync", bucket)  # The writer no longer keeps the old bytes.
     east.s3.put_object(Bucket="data", Key="inline", Body=b"other")

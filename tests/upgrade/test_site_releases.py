@@ -7,7 +7,7 @@ from harness.catalog import Rest
 from harness.identities import allow, error_code, make_user
 from harness.releases import MatchingFirn
 from harness.server import find_binary
-from harness.site_following import SIZES, assert_equal
+from harness.site_following import SIZES, assert_equal, fill
 from harness.sites import Site, eventually
 from harness.table_writer import TableWriter
 from upgrade.contents_0_2_0 import rows
@@ -23,7 +23,11 @@ def start_site(make_server, name, binary):
 
 
 def write(site, rng, first_id):
-    """Versions of each size and encryption, a delete marker, a table commit and a user, which it returns."""
+    """Versions of each size and encryption, a delete marker, a table commit and a user, which it returns.
+    Between sites of this build, some would come in batches and as deltas."""
+    fill(site, "data", {f"small-{i}": rng.randbytes(200_000) for i in range(12)})
+    for number in (1, 2):
+        site.s3.put_object(Bucket="data", Key=f"v{number}.metadata.json", Body=str(first_id + number) * 100_000)
     for size in SIZES:
         for mode in ("plain", "s3", "kms"):
             versions.put(site.s3, "data", mode, rng.randbytes(size), **encryption.WRITE[mode])

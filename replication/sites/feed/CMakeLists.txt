@@ -3,6 +3,8 @@ target_sources(firn_replication PRIVATE
   bodies.h
   bucket_keys.cpp
   bucket_keys.h
+  delta.cpp
+  delta.h
   feed.cpp
   served_bucket.h)
 target_sources(firn_replication PUBLIC FILE_SET HEADERS FILES

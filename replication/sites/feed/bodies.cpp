@@ -4,12 +4,15 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <utility>
 
+#include "feed/delta.h"
 #include "feed/served_bucket.h"
 #include "firn/base/digest.h"
 #include "firn/base/gather.h"
 #include "firn/base/log.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/ciphertext.h"
 #include "firn/objects/store.h"
 
@@ -22,6 +25,8 @@ using metadata::Slice;
 
 constexpr std::size_t kConcurrentReadsMax = 16;
 constexpr std::size_t kContentIdBytes = 16;
+/// A smaller metadata file is not worth the round trip of a delta.
+constexpr std::uint64_t kDeltaBodyBytesMin = 64 << 10;
 
 bool is_inline(const Slice& slice) { return slice.is_inline(); }
 
@@ -35,6 +40,28 @@ std::string content_id_of(const Uuid& site, const Object& record) {
     codec::write(location, 1, record.slices);
   }
   return sha256(as_bytes(location)).substr(0, kContentIdBytes);
+}
+
+/// Each commit of an Iceberg table writes a metadata file that repeats most of the previous one.
+Delivery delivery_of(std::string_view key, const Object& record) {
+  const bool is_table_metadata = key.ends_with(".metadata.json") && !key.ends_with(".gz.metadata.json");
+  const std::uint64_t bytes = record.stored_bytes();
+  if (is_table_metadata && !record.is_remote() && bytes > kDeltaBodyBytesMin && bytes <= kDeltaBodyBytesMax) {
+    return Delivery::delta;
+  }
+  return is_embeddable(record) ? Delivery::batch : Delivery::stream;
+}
+
+Task<std::string> read_to_end(objects::ObjectReader& reader) {
+  const std::uint64_t length = reader.length_bytes();
+  std::string bytes;
+  bytes.reserve(length);
+  while (bytes.size() < length) {
+    CO_TRY_LET(const ByteView run, co_await reader.next());
+    if (run.empty()) co_return error(Errc::internal, "a body ended early");
+    bytes += as_text(run);
+  }
+  co_return bytes;
 }
 
 /// The work of `read_small_bodies`, which its readers share.
@@ -71,14 +98,7 @@ Task<std::string> read_small_body(SmallBodies& bodies, FoundObject found) {
   }
   const ByteRange whole{.length = found.object.stored_bytes()};
   CO_TRY_LET(const auto reader, bodies.services.store.read_stored(found, whole));
-  std::string bytes;
-  bytes.reserve(whole.length);
-  while (bytes.size() < whole.length) {
-    CO_TRY_LET(const ByteView run, co_await reader->next());
-    if (run.empty()) co_return error(Errc::internal, "a body ended early");
-    bytes += as_text(run);
-  }
-  co_return bytes;
+  co_return co_await read_to_end(*reader);
 }
 
 Task<> read_remaining(SmallBodies& bodies) {
@@ -219,11 +239,30 @@ class FedReader final : public objects::ObjectReader {
   const std::string subject_;
 };
 
+Task<std::string> read_body(const Services& services, const Caller& caller, BucketId bucket, const BodyRequest& body) {
+  BodyToken token;
+  if (!decode_call(body.token, token)) co_return error(Errc::bad_request, "malformed call");
+  if (token.bucket != bucket) co_return stale_token();
+  BodyLookup lookup(services, caller, std::move(token), {.length = body.length});
+  const auto reader = co_await lookup.open();
+  if (!reader) co_return read_failure(reader.error(), lookup.name());
+  auto bytes = co_await read_to_end(**reader);
+  if (!bytes) co_return read_failure(bytes.error(), lookup.name());
+  co_return bytes;
+}
+
+Task<> read_batched(const Services& services, const Caller& caller, BucketId bucket, const BodyRequest& body,
+                    BatchedBody& into) {
+  auto bytes = co_await read_body(services, caller, bucket, body);
+  if (bytes) into.bytes = *std::move(bytes);
+  co_return Unit{};
+}
+
 }  // namespace
 
-FedBody refer_to_body(const Uuid& site, const Object& record, const BodyToken& token) {
+FedBody refer_to_body(const Uuid& site, std::string_view key, const Object& record, const BodyToken& token) {
   if (is_hole(record)) return {};
-  return {.token = encode_call(token), .content_id = content_id_of(site, record)};
+  return {.token = encode_call(token), .content_id = content_id_of(site, record), .delivery = delivery_of(key, record)};
 }
 
 boost::asio::awaitable<std::vector<std::optional<std::string>>> read_small_bodies(const Services& services,
@@ -268,6 +307,50 @@ Task<std::unique_ptr<objects::ObjectReader>> read_bytes(const Services& services
   auto reader = std::make_unique<FedReader>(*std::move(opened), std::move(subject));
   if (request.length > 0) CO_TRY(co_await reader->prepare());
   co_return std::unique_ptr<objects::ObjectReader>(std::move(reader));
+}
+
+Task<BodyBatch> read_bodies(const Services& services, const Caller& caller, const ReadBodies& request) {
+  std::uint64_t total_bytes = 0;
+  for (const BodyRequest& body : request.bodies) total_bytes += std::min(body.length, kBatchBytesMax + 1);
+  if (request.bodies.size() > kBatchBodiesMax || total_bytes > kBatchBytesMax) {
+    co_return error(Errc::bad_request, "the batch is too large");
+  }
+  CO_TRY_LET(const metadata::BoundBucket bucket, co_await open_bucket(services, caller, request.bucket));
+  CO_TRY(co_await caller.memory->reserve(total_bytes));
+  BodyBatch batch;
+  batch.bodies.resize(request.bodies.size());
+  Budget readers(kConcurrentReadsMax);
+  const auto cost = [](std::size_t) { return 1; };
+  const auto read = [&](std::size_t i) {
+    return read_batched(services, caller, bucket.binding.bucket, request.bodies[i], batch.bodies[i]);
+  };
+  CO_TRY(co_await run_in_window(readers, request.bodies.size(), cost, read));
+  co_return batch;
+}
+
+Task<BodyDelta> read_delta(const Services& services, const Caller& caller, const ReadDelta& request) {
+  const std::uint64_t length = request.body.length;
+  if (length > kDeltaBodyBytesMax) co_return error(Errc::bad_request, "the body is too large for a delta");
+  CO_TRY_LET(const metadata::BoundBucket bucket, co_await open_bucket(services, caller, request.bucket));
+  CO_TRY(co_await caller.memory->reserve(delta_memory_bytes(length)));
+  CO_TRY_LET(const std::string body, co_await read_body(services, caller, bucket.binding.bucket, request.body));
+  const std::string base = co_await read_delta_base(services, bucket.binding.bucket, request.base, length);
+  const std::function<Result<BodyDelta>()> work = [&] { return encode_delta(body, base); };
+  co_return co_await run_blocking(services.runtime, work);
+}
+
+boost::asio::awaitable<std::string> read_delta_base(const Services& services, BucketId bucket,
+                                                    const std::optional<VersionName>& base, std::uint64_t body_bytes) {
+  if (!base) co_return std::string();
+  const auto found = co_await services.store.find_version(bucket, base->key, base->version, true);
+  if (!found || found->object.modified_ms != base->modified_ms || found->object.slices.empty() ||
+      found->object.stored_bytes() > kBaseBytesPerBodyByte * body_bytes) {
+    co_return std::string();
+  }
+  const auto reader = services.store.read_stored(*found, {.length = found->object.stored_bytes()});
+  if (!reader) co_return std::string();
+  auto bytes = co_await read_to_end(**reader);
+  co_return bytes ? *std::move(bytes) : std::string();
 }
 
 }  // namespace firn::replication

@@ -34,7 +34,7 @@ inline bool is_embeddable(const metadata::Object& record) {
 }
 
 /// A body without its bytes.
-FedBody refer_to_body(const Uuid& site, const metadata::Object& record, const BodyToken& token);
+FedBody refer_to_body(const Uuid& site, std::string_view key, const metadata::Object& record, const BodyToken& token);
 
 /// Reads small bodies concurrently. A body that cannot be read is unset: the read by its token then reports the error.
 boost::asio::awaitable<std::vector<std::optional<std::string>>> read_small_bodies(
@@ -43,5 +43,12 @@ boost::asio::awaitable<std::vector<std::optional<std::string>>> read_small_bodie
 /// Serves ReadBytes.
 Task<std::unique_ptr<objects::ObjectReader>> read_bytes(const Services& services, const Caller& caller,
                                                         std::string_view bytes);
+Task<BodyBatch> read_bodies(const Services& services, const Caller& caller, const ReadBodies& request);
+Task<BodyDelta> read_delta(const Services& services, const Caller& caller, const ReadDelta& request);
+
+/// The base of a delta for a body of `body_bytes`. Empty if this site cannot read it from its drives, or it is too
+/// large.
+boost::asio::awaitable<std::string> read_delta_base(const Services& services, BucketId bucket,
+                                                    const std::optional<VersionName>& base, std::uint64_t body_bytes);
 
 }  // namespace firn::replication

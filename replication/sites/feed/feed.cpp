@@ -26,6 +26,10 @@ using metadata::Object;
 using std::chrono::milliseconds;
 
 constexpr std::size_t kPageBytes = 4 << 20;
+/// One connection carries a page. Up to this size of its optional bodies, that is faster than a second round trip.
+constexpr std::size_t kOptionalBodiesBytesMax = 2 << 20;
+/// A body of up to this size costs about as much to look up again as to send.
+constexpr std::size_t kTinyBodyBytesMax = 5 << 10;
 constexpr std::uint64_t kVersionsPageObjectBytes = 256 << 20;
 /// The first rows show how many more will fit into the page.
 constexpr std::uint32_t kFirstRows = 32;
@@ -72,20 +76,31 @@ std::size_t record_bytes(const Object& record) {
   return bytes + record.attributes.acl.size() + record.attributes.encryption.kms_context.size();
 }
 
-/// Collects the bodies of one page, and counts its bytes.
+/// The part of a page's size that a body takes. A replica keeps an inline body in memory until its commit, however it
+/// arrives.
+std::uint64_t page_bytes_of(const Object& record, bool knows_delivery) {
+  const std::uint64_t bytes = record.stored_bytes();
+  return is_embeddable(record) && (!knows_delivery || bytes <= metadata::kInlineBytesMax) ? bytes : 0;
+}
+
+/// Collects the bodies of one page, and counts its bytes. If the caller knows batches, all but tiny bodies are
+/// optional. A page with too many of those omits them all: the caller is behind, and fetches them on several
+/// connections.
 class PageBodies {
  public:
-  PageBodies(const Services& services, const Caller& caller, BucketId bucket)
-      : services_(services), site_(caller.membership.self), bucket_(bucket) {}
+  PageBodies(const Services& services, const Caller& caller, BucketId bucket, bool knows_delivery)
+      : services_(services), site_(caller.membership.self), bucket_(bucket), knows_delivery_(knows_delivery) {}
 
   /// For the item with this index in the page.
-  FedBody add(std::size_t index, const Object& record, const BodyToken& token, bool embed) {
-    if (embed && is_embeddable(record)) {
+  FedBody add(std::size_t index, std::string_view key, const Object& record, const BodyToken& token, bool embed) {
+    FedBody body = refer_to_body(site_, key, record, token);
+    if (embed && is_embeddable(record) && !(knows_delivery_ && body.delivery == Delivery::delta)) {
       indexes_.push_back(index);
       locations_.push_back({.size_bytes = record.stored_bytes(), .slices = record.slices});
-      bytes_ += record.stored_bytes();
+      bytes_ += page_bytes_of(record, knows_delivery_);
+      if (is_optional(locations_.back())) optional_bytes_ += record.stored_bytes();
     }
-    return refer_to_body(site_, record, token);
+    return body;
   }
   void count(std::size_t bytes) { bytes_ += kRowBytes + bytes; }
   bool is_full() const { return bytes_ >= kPageBytes; }
@@ -97,17 +112,30 @@ class PageBodies {
 
   template <class Item>
   boost::asio::awaitable<void> embed(std::vector<Item>& items) {
+    if (optional_bytes_ > kOptionalBodiesBytesMax) omit_optional();
     auto bodies = co_await read_small_bodies(services_, bucket_, std::move(locations_));
     for (std::size_t i = 0; i < bodies.size(); ++i) items[indexes_[i]].body.bytes = std::move(bodies[i]);
   }
 
  private:
+  bool is_optional(const Object& location) const { return knows_delivery_ && location.size_bytes > kTinyBodyBytesMax; }
+
+  void omit_optional() {
+    std::vector<std::size_t> kept;
+    for (std::size_t i = 0; i < indexes_.size(); ++i) {
+      if (!is_optional(locations_[i])) kept.push_back(indexes_[i]);
+    }
+    indexes_ = std::move(kept);
+    std::erase_if(locations_, [this](const Object& location) { return is_optional(location); });
+  }
+
   const Services& services_;
   const Uuid site_;
   const BucketId bucket_;
+  const bool knows_delivery_;
   std::vector<std::size_t> indexes_;
   std::vector<Object> locations_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, optional_bytes_ = 0;
 };
 
 Task<metadata::SyncStart> begin_sync(const Services& services, const Caller& caller, const BeginSync& request) {
@@ -183,7 +211,7 @@ void finish_command(const ReadLog& request, BucketId bucket, LogPage& page, Page
     bodies.count(change.key.size() + change.value.size() + (change.record ? record_bytes(*change.record) : 0));
     if (creates_bytes(change) && !metadata::is_beyond_scan(change, request.sync)) {
       const BodyToken token{.bucket = bucket, .position = change.position};
-      command.body = bodies.add(page.commands.size() - 1, *change.record, token, embed);
+      command.body = bodies.add(page.commands.size() - 1, change.key, *change.record, token, embed);
     }
     if (change.record) strip_location(*change.record);
   }
@@ -198,7 +226,7 @@ Task<LogPage> read_log(const Services& services, const Caller& caller, const Rea
   if (bucket.head == request.after) co_return page;
 
   CO_TRY(co_await caller.memory->reserve(kPageBytes));
-  PageBodies bodies(services, caller, id);
+  PageBodies bodies(services, caller, id, request.knows_delivery);
   metadata::ReadCommands query{.bucket = id, .after = request.after, .through = request.through, .limit = kFirstRows};
   while (query.limit > 0) {
     CO_TRY_LET(metadata::ChangePage read, co_await services.metadata.read(query));
@@ -234,7 +262,7 @@ Task<metadata::ScanPage> scan_page(const Services& services, const ReadVersions&
   CO_TRY_LET(metadata::ScanPage page, co_await services.metadata.read(query));
   std::uint64_t page_bytes = 1, object_bytes = 1;
   for (const metadata::KeyedVersion& version : page.versions.rows) {
-    page_bytes += kRowBytes + (!request.tokens_only && is_embeddable(version.object) ? version.object.size_bytes : 0);
+    page_bytes += kRowBytes + (request.tokens_only ? 0 : page_bytes_of(version.object, request.knows_delivery));
     object_bytes += version.object.size_bytes;
   }
   query.limit = std::min<std::uint64_t>({kPageBytes * kFirstRows / page_bytes,
@@ -251,7 +279,7 @@ Task<VersionsPage> read_versions(const Services& services, const Caller& caller,
 
   VersionsPage page{.truncated = scan.versions.truncated, .position = scan.position};
   page.versions.reserve(scan.versions.rows.size());
-  PageBodies bodies(services, caller, id);
+  PageBodies bodies(services, caller, id, request.knows_delivery);
   std::uint64_t object_bytes = 0;
   for (metadata::KeyedVersion& version : scan.versions.rows) {
     if (bodies.is_full() || object_bytes > kVersionsPageObjectBytes) {
@@ -262,7 +290,7 @@ Task<VersionsPage> read_versions(const Services& services, const Caller& caller,
     FedBody body;
     if (!record.delete_marker) {
       const BodyToken token{id, scan.position, version.key, record.version, record.order};
-      body = bodies.add(page.versions.size(), record, token, !request.tokens_only);
+      body = bodies.add(page.versions.size(), version.key, record, token, !request.tokens_only);
     }
     bodies.count(2 * version.key.size() + record_bytes(record));
     object_bytes += record.size_bytes;
@@ -304,6 +332,8 @@ void serve_feed(Calls& calls, const Services& services) {
   calls.serve<ReadSettings>(services, read_settings);
   calls.serve<ReadVersions>(services, read_versions);
   calls.serve<ReadBucketKey>(services, read_bucket_key);
+  calls.serve<ReadBodies>(services, read_bodies);
+  calls.serve<ReadDelta>(services, read_delta);
   calls.streams[ReadBytes::kCall] = [&services](const Caller& caller, std::string_view request) {
     return read_bytes(services, caller, request);
   };

@@ -3,6 +3,8 @@ target_sources(firn_replication PRIVATE
   body_fetcher.h
   bucket_follower.cpp
   bucket_follower.h
+  buffered_calls.cpp
+  buffered_calls.h
   feed_reader.cpp
   feed_reader.h
   followers.cpp

@@ -1,17 +1,21 @@
 #include "follower/body_fetcher.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <cstring>
 #include <set>
-#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "feed/bucket_keys.h"
+#include "feed/delta.h"
 #include "firn/base/digest.h"
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
+#include "firn/objects/text_body.h"
 #include "firn/replication/peers.h"
+#include "follower/buffered_calls.h"
 #include "follower/local_bytes.h"
 
 namespace firn::replication::follower {
@@ -23,8 +27,6 @@ constexpr std::uint64_t kMiB = 1 << 20;
 /// Staged pieces outlive a restart and an upgrade, so the division into pieces must not change.
 constexpr std::uint64_t kPieceBytesMin = 16 * kMiB;
 constexpr std::uint64_t kPiecesMax = 2'000;
-/// A transfer above 1 MiB holds several chunks of the volume client's memory, so it counts as this many.
-constexpr std::int64_t kLargeTransferUnits = 4;
 
 /// One transfer. Number 0 is a whole version.
 struct Piece {
@@ -45,21 +47,6 @@ std::string identity_of(const VersionName& name, std::uint64_t size_bytes, const
   return metadata::wire::encode(name) + ' ' + std::to_string(size_bytes) + ' ' + digest;
 }
 
-class MemorySource final : public objects::BodySource {
- public:
-  explicit MemorySource(std::string_view bytes) : rest_(bytes), length_bytes_(bytes.size()) {}
-  std::uint64_t length_bytes() const override { return length_bytes_; }
-  Task<std::size_t> read(MutableBytes into) override {
-    const std::size_t count = rest_.copy(reinterpret_cast<char*>(into.data()), into.size());
-    rest_.remove_prefix(count);
-    co_return count;
-  }
-
- private:
-  std::string_view rest_;
-  const std::uint64_t length_bytes_;
-};
-
 /// Counts the bytes of a stream, and ends it when its pipeline is aborted.
 class WatchedSource final : public objects::BodySource {
  public:
@@ -78,12 +65,27 @@ class WatchedSource final : public objects::BodySource {
   const Pipeline& pipeline_;
 };
 
+bool comes_as_delta(const Wanted& wanted) {
+  return !wanted.fed.bytes && wanted.fed.delivery == Delivery::delta && wanted.size_bytes <= kDeltaBodyBytesMax;
+}
+
+bool comes_in_batch(const Wanted& wanted) {
+  return !wanted.fed.bytes && wanted.fed.delivery == Delivery::batch && wanted.size_bytes <= kBatchBytesMax;
+}
+
 /// On any io thread.
 Task<objects::StagedBody> stage(const Pipeline& pipeline, const Wanted& wanted, ByteRange range) {
   const Services& services = pipeline.resources.services;
   if (wanted.fed.bytes) {
-    MemorySource source(*wanted.fed.bytes);
+    objects::TextBody source(*wanted.fed.bytes);
     co_return co_await services.store.stage(pipeline.bucket(), source);
+  }
+  if (comes_as_delta(wanted)) {
+    CO_TRY_LET(const std::optional<std::string> body, co_await receive_delta(pipeline, wanted));
+    if (body) {
+      objects::TextBody source(*body);
+      co_return co_await services.store.stage(pipeline.bucket(), source);
+    }
   }
   const ReadBytes request{
       .bucket = pipeline.bucket_ref(), .token = wanted.fed.token, .offset = range.offset, .length = range.length};
@@ -116,7 +118,7 @@ void give_up(Pipeline& pipeline, Step& step, Error failure) {
   }
 }
 
-/// The bucket's units and the node's.
+/// Shares of the bucket's window and of the node's.
 using Units = std::pair<Budget::Share, Budget::Share>;
 
 asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_ptr<Step> step, Piece piece,
@@ -124,6 +126,10 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   // A local ends before the parameters, of which `pipeline` owns one of the budgets.
   const Units held = std::move(units);
   Resources& resources = pipeline->resources;
+  if (Wanted& wanted = *step->wanted; comes_as_delta(wanted)) {
+    const VersionName* base = resources.delta_bases.find(pipeline->folder_of(wanted.name.key));
+    if (base) wanted.delta_base = *base;
+  }
   auto task = receive(*pipeline, *step->wanted, piece);
   auto staged = co_await asio::co_spawn(resources.next_thread(), std::move(task), asio::use_awaitable);
   if (staged && !step->wanted->fed.bytes) resources.finished_transfers.add();
@@ -139,19 +145,65 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   pipeline->changed.notify();
 }
 
-asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::uint64_t length_bytes) {
-  const std::int64_t count = length_bytes > kMiB ? kLargeTransferUnits : 1;
+asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost) {
   Units units;
-  units.first = co_await pipeline.transfers.acquire(count);
-  units.second = co_await pipeline.resources.transfers.acquire(count);
+  units.first = co_await pipeline.window.acquire(cost);
+  units.second = co_await pipeline.resources.window.acquire(cost);
   co_return units;
 }
 
 asio::awaitable<void> start_transfer(Pipeline& pipeline, const std::shared_ptr<Step>& step, Piece piece) {
-  Units units = co_await acquire_units(pipeline, piece.range.length);
+  const std::uint64_t length = piece.range.length;
+  const std::int64_t cost = comes_as_delta(*step->wanted)
+                                ? kRequestCostBytes + static_cast<std::int64_t>(delta_memory_bytes(length))
+                                : transfer_cost(length);
+  Units units = co_await acquire_units(pipeline, cost);
   if (pipeline.aborted() || step->failure || step->body.hole) co_return;
   ++step->transfers;
   pipeline.spawn(transfer(pipeline.shared_from_this(), step, piece, std::move(units)));
+}
+
+asio::awaitable<void> transfer_batch(std::shared_ptr<Pipeline> pipeline, Batch batch, Units units) {
+  Units held = std::move(units);
+  Resources& resources = pipeline->resources;
+  auto task = receive_batch(*pipeline, batch);
+  const Result<> received = co_await asio::co_spawn(resources.next_thread(), std::move(task), asio::use_awaitable);
+  held = Units();
+  for (BatchItem& item : batch) {
+    Step& step = *item.step;
+    if (item.staged) {
+      step.body.bytes = std::move(item.staged->ref);
+      step.committed = std::move(item.staged->committed);
+    } else if (!received) {
+      pipeline->fail(step, received.error());
+    } else {
+      const Piece whole{.range = {0, step.wanted->size_bytes}};
+      co_await start_transfer(*pipeline, item.step, whole);
+    }
+    --step.transfers;
+  }
+  pipeline->changed.notify();
+}
+
+/// Runs until Pipeline::unbatched is empty.
+asio::awaitable<void> start_batches(std::shared_ptr<Pipeline> pipeline) {
+  auto& queue = pipeline->unbatched;
+  // The rest of the page is queued meanwhile.
+  co_await asio::post(pipeline->resources.services.runtime.io(0), asio::use_awaitable);
+  while (!queue.empty() && !pipeline->aborted()) {
+    Batch batch;
+    std::uint64_t bytes = 0;
+    for (const std::shared_ptr<Step>& step : queue) {
+      if (batch.size() == kBatchBodiesMax || bytes + step->wanted->size_bytes > kBatchBytesMax) break;
+      bytes += step->wanted->size_bytes;
+      batch.push_back({step});
+    }
+    Units units = co_await acquire_units(*pipeline, transfer_cost(bytes));
+    // Not before the wait: a step that finds the queue empty starts this coroutine again.
+    queue.erase(queue.begin(), queue.begin() + std::ssize(batch));
+    if (pipeline->aborted()) break;
+    pipeline->spawn(transfer_batch(pipeline, std::move(batch), std::move(units)));
+  }
 }
 
 Task<> start_transfers(Pipeline& pipeline, const std::shared_ptr<Step>& step) {
@@ -162,6 +214,12 @@ Task<> start_transfers(Pipeline& pipeline, const std::shared_ptr<Step>& step) {
   }
   if (!wanted.fed.bytes && wanted.fed.token.empty()) {
     co_return error(Errc::unreadable_source, "the version was skipped at that site");
+  }
+  if (comes_in_batch(wanted)) {
+    ++step->transfers;
+    pipeline.unbatched.push_back(step);
+    if (pipeline.unbatched.size() == 1) pipeline.spawn(start_batches(pipeline.shared_from_this()));
+    co_return Unit{};
   }
   if (!comes_in_pieces(wanted)) {
     const Piece whole{.range = {0, wanted.size_bytes}};
@@ -224,7 +282,7 @@ class OldVersions {
     const metadata::ScanVersions query{.bucket = *pipeline_.plan.old_bucket,
                                        .after = metadata::ScanPoint{first.key, first.version.sequence + 1},
                                        .limit = kPageRows};
-    const Budget::Share units = co_await pipeline_.resources.transfers.acquire(kLargeTransferUnits);
+    const Budget::Share units = co_await pipeline_.resources.window.acquire(kStreamCostBytes);
     const auto page = co_await pipeline_.resources.services.metadata.read(query);
     hashes_.clear();
     if (!page) co_return;
@@ -264,7 +322,7 @@ class BodyFetcher {
     if (!wanted.fed.content_id.empty()) resources_.contents.put(content_key(wanted), wanted.name);
     if (!shared) co_return co_await start_transfers(pipeline_, step);
     if (shared->bucket == pipeline_.bucket()) co_return Unit{};
-    Units units = co_await acquire_units(pipeline_, wanted.size_bytes);
+    Units units = co_await acquire_units(pipeline_, transfer_cost(wanted.size_bytes));
     ++step->transfers;
     pipeline_.spawn(check_or_transfer(pipeline_.shared_from_this(), step, *shared, std::move(units)));
     co_return Unit{};

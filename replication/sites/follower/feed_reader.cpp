@@ -43,7 +43,12 @@ std::size_t bytes_of(const std::vector<Change>& changes) {
   return bytes;
 }
 
-std::size_t bytes_of(const FedBody& body) { return body.token.size() + (body.bytes ? body.bytes->size() : 0); }
+/// An inline body stays in memory until its commit, however it arrives.
+std::size_t bytes_of(const std::optional<Wanted>& wanted) {
+  if (!wanted) return 0;
+  const std::size_t inline_bytes = wanted->size_bytes <= metadata::kInlineBytesMax ? wanted->size_bytes : 0;
+  return wanted->fed.token.size() + (wanted->fed.bytes ? wanted->fed.bytes->size() : inline_bytes);
+}
 
 bool has_bytes(const metadata::Object& record) { return !record.delete_marker && record.size_bytes > 0; }
 
@@ -124,8 +129,8 @@ class FeedReader {
         return error(Errc::bad_digest, "a page of the log is out of order");
       }
       Step step;
-      step.memory_bytes = sizeof step + bytes_of(command.changes) + bytes_of(command.body);
       step.wanted = wanted_by(command, sync_);
+      step.memory_bytes = sizeof step + bytes_of(command.changes) + bytes_of(step.wanted);
       for (const Change& change : command.changes) step.key_hashes.push_back(std::hash<std::string>{}(change.key));
       if (step.wanted) transfer_bytes += step.wanted->size_bytes;
       const Position after = std::exchange(cursor_, command.changes.back().position);
@@ -140,7 +145,8 @@ class FeedReader {
 
   /// Queues one page of the log, and returns the source's head.
   Task<Position> read_log(std::optional<std::uint64_t> through, bool waits) {
-    ReadLog request{.bucket = pipeline_.bucket_ref(), .after = cursor_, .through = through, .sync = sync_};
+    ReadLog request{
+        .bucket = pipeline_.bucket_ref(), .after = cursor_, .through = through, .sync = sync_, .knows_delivery = true};
     Budget::Share reserved;
     if (waits && resources_.polls.has(1) && resources_.memory.has(kPageReserveBytes)) {
       reserved = resources_.polls.take(1);
@@ -230,12 +236,12 @@ class FeedReader {
   void push_version(FedVersion fed) {
     const metadata::KeyedVersion& version = fed.version;
     Step step;
-    step.memory_bytes = sizeof step + 3 * version.key.size() + bytes_of(version.object) + bytes_of(fed.body);
     step.key_hashes.push_back(std::hash<std::string>{}(version.key));
     if (has_bytes(version.object)) {
       step.wanted = wanted_for(version.key, version.object, std::move(fed.body));
       step.wanted->latest = version.latest;
     }
+    step.memory_bytes = sizeof step + 3 * version.key.size() + bytes_of(version.object) + bytes_of(step.wanted);
     auto after = std::exchange(sync_->scanned, metadata::point_after(version));
     step.command = metadata::SyncVersion{.bucket = pipeline_.bucket(),
                                          .position = cursor_,
@@ -255,8 +261,10 @@ class FeedReader {
   }
 
   Task<> scan_versions() {
-    const ReadVersions request{
-        .bucket = pipeline_.bucket_ref(), .after = sync_->scanned, .tokens_only = expects_to_share()};
+    const ReadVersions request{.bucket = pipeline_.bucket_ref(),
+                               .after = sync_->scanned,
+                               .tokens_only = expects_to_share(),
+                               .knows_delivery = true};
     CO_TRY_LET(VersionsPage page, co_await call(request));
     if (page.truncated && page.versions.empty()) co_return error(Errc::bad_digest, "a page of the scan is empty");
     CO_TRY(co_await reach_identities(page.identity_mark));

@@ -11,9 +11,9 @@ namespace {
 /// Commands in flight share their syncs. The node's limit leaves room in the log's queue for its own clients.
 constexpr std::size_t kCommitsPerBucketMax = 256;
 constexpr std::size_t kCommitsPerNodeMax = 1024;
-/// About one page is read while another commits.
-constexpr std::size_t kQueuedStepsMax = 1500;
-constexpr std::size_t kQueuedBytesMax = 6 << 20;
+/// One page is read while another waits for its bodies, and a third commits.
+constexpr std::size_t kQueuedStepsMax = 2500;
+constexpr std::size_t kQueuedBytesMax = 10 << 20;
 
 template <class Command>
 Task<> execute_command(metadata::Client& client, Command& command) {
@@ -36,6 +36,10 @@ Pipeline::Pipeline(Resources& shared, std::shared_ptr<Gate> gate, Plan parameter
       plan(std::move(parameters)),
       changed(shared.services.runtime.io(0).get_executor()),
       gate_(std::move(gate)) {}
+
+std::string Pipeline::folder_of(std::string_view key) const {
+  return std::to_string(bucket().value) + ' ' + std::string(key.substr(0, key.rfind('/') + 1));
+}
 
 void Pipeline::abort() {
   aborted_ = true;
@@ -104,6 +108,9 @@ boost::asio::awaitable<void> Pipeline::execute(std::shared_ptr<Pipeline> self, s
   if (result) {
     if (step->committed) step->committed();
     resources.changes.add(changes);
+    if (const auto& wanted = step->wanted; wanted && wanted->fed.delivery == Delivery::delta) {
+      resources.delta_bases.put(self->folder_of(wanted->name.key), wanted->name);
+    }
     if (shares) resources.shared_bytes.add(transfer_bytes_of(*step));
   } else {
     self->commit_failed_ = true;

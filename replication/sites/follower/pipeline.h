@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -37,6 +38,7 @@ struct Wanted {
   bool latest = true;
   FedBody fed;
   std::optional<std::string> renamed_from;
+  std::optional<VersionName> delta_base;
 };
 
 /// One local command.
@@ -113,13 +115,17 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
   void spawn(boost::asio::awaitable<void> work) { follower::spawn(resources, gate_, std::move(work)); }
   BucketRef bucket_ref() const { return {.name = plan.target.binding.name, .uuid = plan.target.binding.uuid}; }
   BucketId bucket() const { return plan.target.binding.bucket; }
+  /// Names the bucket and the key's folder.
+  std::string folder_of(std::string_view key) const;
 
   Resources& resources;
   const Plan plan;
   Progress progress;
   Signal changed;
-  /// The bucket's part of Resources::transfers. The rest is always left for other buckets.
-  Budget transfers{kTransferUnits * 3 / 4};
+  /// The bucket's part of Resources::window. The rest is always left for other buckets.
+  Budget window{kTransferWindowBytes * 3 / 4};
+  /// Steps that wait for a batch. That counts as one of their transfers.
+  std::deque<std::shared_ptr<Step>> unbatched;
 
  private:
   void submit_ready_steps();

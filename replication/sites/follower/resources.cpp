@@ -1,7 +1,6 @@
 #include "follower/resources.h"
 
 #include <boost/asio/as_tuple.hpp>
-#include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 namespace firn::replication::follower {
@@ -16,29 +15,6 @@ constexpr std::size_t kContentOverheadBytes = 160;
 }  // namespace
 
 asio::awaitable<void> Signal::wait() { co_await timer_.async_wait(asio::as_tuple(asio::use_awaitable)); }
-
-asio::awaitable<Budget::Share> Budget::acquire(std::int64_t units) {
-  if (has(units)) co_return take(units);
-  const auto executor = co_await asio::this_coro::executor;
-  Waiter waiter{units, Signal(executor)};
-  waiters_.push_back(&waiter);
-  co_await waiter.granted.wait();
-  co_return Share(*this, units);
-}
-
-Budget::Share Budget::take(std::int64_t units) {
-  available_ -= units;
-  return {*this, units};
-}
-
-void Budget::give_back(std::int64_t units) {
-  available_ += units;
-  while (!waiters_.empty() && waiters_.front()->units <= available_) {
-    available_ -= waiters_.front()->units;
-    waiters_.front()->granted.notify();
-    waiters_.pop_front();
-  }
-}
 
 const VersionName* ContentIndex::find(const std::string& content) const {
   if (const auto found = recent_.find(content); found != recent_.end()) return &found->second;

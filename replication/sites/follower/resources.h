@@ -7,7 +7,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <unordered_map>
@@ -16,6 +15,7 @@
 #include "firn/base/gate.h"
 #include "firn/base/metrics.h"
 #include "firn/base/thrown_log.h"
+#include "firn/base/transfer_window.h"
 #include "firn/metadata/recovered_buckets.h"
 #include "firn/replication/repair.h"
 #include "firn/replication/services.h"
@@ -36,48 +36,6 @@ class Signal {
   boost::asio::steady_timer timer_;
 };
 
-/// A counting semaphore that serves its waiters in order.
-class Budget {
- public:
-  /// Returns its units when it is destroyed.
-  class Share {
-   public:
-    Share() = default;
-    Share(Budget& budget, std::int64_t units) : budget_(&budget), units_(units) {}
-    Share(Share&& other) noexcept : budget_(std::exchange(other.budget_, nullptr)), units_(other.units_) {}
-    Share& operator=(Share&& other) noexcept {
-      std::swap(budget_, other.budget_);
-      std::swap(units_, other.units_);
-      return *this;
-    }
-    ~Share() {
-      if (budget_) budget_->give_back(units_);
-    }
-    explicit operator bool() const { return budget_ != nullptr; }
-
-   private:
-    Budget* budget_ = nullptr;
-    std::int64_t units_ = 0;
-  };
-
-  explicit Budget(std::int64_t units) : available_(units) {}
-
-  boost::asio::awaitable<Share> acquire(std::int64_t units);
-  /// Takes the units even if that overdraws the budget.
-  Share take(std::int64_t units);
-  bool has(std::int64_t units) const { return waiters_.empty() && available_ >= units; }
-
- private:
-  struct Waiter {
-    std::int64_t units;
-    Signal granted;
-  };
-  void give_back(std::int64_t units);
-
-  std::int64_t available_;
-  std::deque<Waiter*> waiters_;
-};
-
 /// The local versions that most recently received some content. An entry is a hint: the version may be gone.
 class ContentIndex {
  public:
@@ -91,9 +49,8 @@ class ContentIndex {
 
 /// Reserved for a page until its size is known.
 inline constexpr std::int64_t kPageReserveBytes = 8 << 20;
-inline constexpr std::int64_t kTransferUnits = 64;
 
-/// A follower waits for `scans`, `memory` and `transfers` in this order only, so it cannot deadlock.
+/// A follower waits for `scans`, `memory`, `window` and `writes` in this order only, so it cannot deadlock.
 struct Resources {
   explicit Resources(const Services& parts);
 
@@ -104,11 +61,13 @@ struct Resources {
   Budget scans{8};  ///< Pages of scans that wait for the log to reach their position.
   /// Changes and small bodies that are not committed yet. It also limits the page calls, to 16.
   Budget memory{16 * kPageReserveBytes};
-  Budget transfers{kTransferUnits};
-  Budget polls{8};  ///< Long polls. An active bucket that gets none is read again after the next summary.
+  Budget window{kTransferWindowBytes};
+  Budget writes{64};  ///< Bodies of batches that are being written to the drives.
+  Budget polls{8};    ///< Long polls. An active bucket that gets none is read again after the next summary.
   std::size_t commits = 0;
   std::size_t turn = 0;
   ContentIndex contents;
+  ContentIndex delta_bases;  ///< By Pipeline::folder_of: the last committed version that came as a delta.
   metadata::RecoveredBuckets recovered;
 
   Counter& changes;

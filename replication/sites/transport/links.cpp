@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "firn/base/metrics.h"
+#include "firn/base/transfer_window.h"
 #include "firn/base/try.h"
 
 namespace firn::replication {
@@ -15,7 +16,7 @@ namespace {
 using SteadyClock = std::chrono::steady_clock;
 
 /// For each peer and kind of traffic. With 50 ms of delay and 1 % loss, one connection carries about 350 KB/s.
-constexpr std::ptrdiff_t kCallsMax = 128;
+constexpr std::ptrdiff_t kCallsMax = kTransfersInFlightMax;
 constexpr std::size_t kIdleLinksMax = 96;
 /// Below the 90 seconds after which the gateway closes an idle connection.
 constexpr std::chrono::seconds kIdleLifetime{60};

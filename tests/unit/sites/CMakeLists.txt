@@ -4,5 +4,5 @@ firn_test(sites_test
   PRIVATE_OF metadata)
 
 firn_test(site_set_test
-  SOURCES site_set_test.cpp
+  SOURCES delta_test.cpp site_set_test.cpp
   PRIVATE_OF replication)

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "firn/metadata/replay.h"
 #include "firn/metadata/site_settings.h"
+#include "firn/replication/repair.h"
 
 /// The calls by which a replica reads a bucket at another site, which may itself be a replica.
 ///
@@ -20,12 +22,20 @@ struct BucketRef {
   Uuid uuid;
 };
 
+/// The best call for a body that is not in its page. ReadBytes works for every body.
+enum class Delivery : std::uint8_t {
+  stream = 0,  ///< ReadBytes.
+  batch = 1,   ///< ReadBodies.
+  delta = 2,   ///< ReadDelta.
+};
+
 /// The stored bytes of a version. Records themselves travel without slices and tier.
 struct FedBody {
   std::optional<std::string> bytes;  ///< Small bodies come with the page.
   std::string token;                 ///< For ReadBytes, at the same site. Empty if that site has a hole.
   /// Equal for versions that share all their bytes at that site, such as a copy and its source. May be empty.
   std::string content_id;
+  Delivery delivery = Delivery::stream;
 };
 
 /// Moves the caller's consumer to the head, where the caller's scan starts.
@@ -55,6 +65,7 @@ struct ReadLog {
   std::optional<metadata::SyncState> sync;  ///< Changes beyond this scan come without a body.
   std::uint32_t wait_ms = 0;                ///< How long to wait for a first change. At most 10 seconds.
   bool without_bodies = false;              ///< All bodies come as tokens.
+  bool knows_delivery = false;              ///< The caller follows FedBody::delivery, so the page may omit bodies.
 };
 
 struct ReadSettings {
@@ -79,7 +90,8 @@ struct ReadVersions {
   using Response = VersionsPage;
   BucketRef bucket;
   std::optional<metadata::ScanPoint> after;
-  bool tokens_only = false;  ///< For a caller that probably has the bytes.
+  bool tokens_only = false;     ///< For a caller that probably has the bytes.
+  bool knows_delivery = false;  ///< As in ReadLog.
 };
 
 struct FedKey {
@@ -103,6 +115,44 @@ struct ReadBytes {
   BucketRef bucket;
   std::string token;
   std::uint64_t offset = 0, length = 0;
+};
+
+inline constexpr std::size_t kBatchBodiesMax = 64;
+/// A new TCP connection needs seven round trips for this much, and a warm one needs one.
+inline constexpr std::uint64_t kBatchBytesMax = 1 << 20;
+
+struct BodyRequest {
+  std::string token;
+  std::uint64_t length = 0;
+};
+struct BatchedBody {
+  std::optional<std::string> bytes;  ///< Unset if the read failed. ReadBytes then reports the error.
+};
+struct BodyBatch {
+  std::vector<BatchedBody> bodies;  ///< In the order of the request.
+};
+/// Errc::bad_request beyond the two limits above.
+struct ReadBodies {
+  static constexpr std::string_view kCall = "bodies";
+  using Response = BodyBatch;
+  BucketRef bucket;
+  std::vector<BodyRequest> bodies;
+};
+
+/// Both sites hold the body, its base and the delta in memory.
+inline constexpr std::uint64_t kDeltaBodyBytesMax = 16 << 20;
+
+struct BodyDelta {
+  std::string frame;  ///< One zstd frame. Its prefix is the base, if the sender has that.
+  std::string hash;   ///< XXH3-128 of the body.
+};
+/// A body as its difference from a version that the caller has. Errors: those of ReadBytes; bad_request if too long.
+struct ReadDelta {
+  static constexpr std::string_view kCall = "delta";
+  using Response = BodyDelta;
+  BucketRef bucket;
+  BodyRequest body;
+  std::optional<VersionName> base;
 };
 
 }  // namespace firn::replication
