@@ -126,6 +126,7 @@ def test_move_from_minio(minio_program, own_network, make_server, tmp_path, requ
         guide.run("Start Firn")
         guide.run("Copy the users")
         guide.run("Copy the data")
+        guide.run("Measure the downtime")
         old.client().put_object(Bucket="media", Key="hello.txt", Body=b"Hello, MinIO\n")
         guide.run("Cut over")
         old.kill()

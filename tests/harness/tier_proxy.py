@@ -65,14 +65,15 @@ class Hold:
 
     def __init__(self, count, matches):
         self.count, self.matches, self.held, self.reached = count, matches, [], threading.Event()
+        self.timed_out = False
 
     def __call__(self, request):
-        if self.matches(request) and not self.reached.is_set():
+        if self.matches(request) and not self.reached.is_set() and not self.timed_out:
             self.held.append(request.path)
             if len(self.held) >= self.count:
                 self.reached.set()
-            self.reached.wait(25)  # Less than Firn's timeouts, so that no request is repeated.
-            self.held.remove(request.path)
+            if not self.reached.wait(25):  # Less than Firn's timeouts, so that no request is repeated.
+                self.timed_out = True
 
 
 class TierProxy(http.server.ThreadingHTTPServer):
