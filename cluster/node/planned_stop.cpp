@@ -27,6 +27,8 @@ constexpr std::chrono::seconds kTurnLeaderlessMax{8};
 /// Longer than a heartbeat's timeout, so that one missed response does not end the turns.
 constexpr std::chrono::seconds kWholeStopWait{3};
 constexpr std::chrono::seconds kTurnLogPause{10};
+/// The HAProxy settings of docs/operations/proxies.md mark an unready node down within 2.5 s.
+constexpr std::chrono::milliseconds kLoadBalancerPause{3'000};
 
 struct StopQuestion {
   NodeSet candidates;
@@ -136,6 +138,8 @@ boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::s
   StopState& state = node.cluster->stops();
   const auto deadline = Steady::now() + limit;
   const auto has_leader = [](const metadata::Node* group) { return group->leader().value != 0; };
+  // Otherwise a load balancer can miss a quick restart, and send requests to the node while it starts.
+  co_await async_sleep(std::min(kLoadBalancerPause, std::chrono::milliseconds(limit) / 2));
   std::string logged;
   for (auto led = Steady::now(), next_log = led, others_stayed = led;
        !node.cluster->roster().retired(node.cluster->own());) {
