@@ -26,6 +26,7 @@ RULES = {
     "unversioned": "the bucket has no versioning",
     "unencrypted": "the bucket has no default encryption",
     "unmanaged": "the warehouse has no policy",
+    "own_site": "the test's or its module's own server is a site with the same settings (tables/conftest.py)",
     "smoke": "belongs to the short selection, which --smoke runs",
 }
 TABLE_FOLDERS = ("tables", "engines")
@@ -89,7 +90,7 @@ def pytest_collection_modifyitems(config, items):
         item.stash[RULES_OF_TEST] = rules = {}
         for entry in entries_of(folder):
             rules.update(entry.rules if entry.matches(name) else {})
-        if not uses_profile(item):
+        if "own_site" not in rules and not uses_profile(item):
             rules.setdefault("skip", "it needs no server, or starts servers with settings of its own")
         if "skip" in rules:
             item.add_marker(pytest.mark.skip(reason=f"not under the production profile: {rules['skip']}"))

@@ -5,10 +5,14 @@ import re
 
 import pytest
 
+from harness import proxies
+from harness.encryption import set_default
 from harness.fast_clock import FastClock
 from harness.firn import Firn
 from harness.guide import Guide, shows
+from harness.manual import DOCS
 from harness.own_network import own_network  # noqa: F401
+from harness.production import NEIGHBOUR_BUCKET
 from harness.table_admin import wait_for
 
 CONNECT_WITH_ENGINES = ["Configure the engine", "Check that it worked"]
@@ -49,11 +53,45 @@ def printed_keys(printed):
     return [re.search(rf"(?i){kind} key:? +(\S{{20,}})", printed)[1] for kind in ("access", "secret")]
 
 
+def prepare_site(site):
+    """The guides show every bucket, so the neighbour's must go. They also set the warehouse's policy themselves."""
+    for version in site.s3.list_object_versions(Bucket=NEIGHBOUR_BUCKET)["Versions"]:
+        site.s3.delete_object(Bucket=NEIGHBOUR_BUCKET, Key=version["Key"], VersionId=version["VersionId"])
+    site.s3.delete_bucket(Bucket=NEIGHBOUR_BUCKET)
+    site.s3.put_bucket_versioning(Bucket="lake", VersioningConfiguration={"Status": "Enabled"})
+    set_default(site.s3, "lake")
+    return site.administrator
+
+
+@pytest.fixture(scope="module")
+def is_production(pytestconfig):
+    """The wider scope installs HAProxy before the test leaves the network."""
+    return pytestconfig.getoption("--production") and bool(proxies.install("haproxy"))
+
+
 @pytest.fixture
-def start_server(own_network, make_server):  # noqa: F811
-    """Starts a server with the bucket `lake`, and with the automatic maintenance that other tests turn off."""
-    defaults = {"FIRN_TABLE_MAINTENANCE": "", "FIRN_DEFAULT_BUCKETS": "lake"}
-    return lambda name="data", **environment: make_server(name, environment=defaults | environment).start()
+def start_server(request, is_production, own_network, make_server):  # noqa: F811
+    """Starts a server with the bucket `lake`, and with the automatic maintenance that other tests turn off.
+
+    With --production, the server with the default name is a site."""
+
+    def start(name="data", **environment):
+        environment = {"FIRN_TABLE_MAINTENANCE": "", "FIRN_DEFAULT_BUCKETS": "lake"} | environment
+        if is_production and name == "data":
+            return prepare_site(request.getfixturevalue("make_site")(environment=environment))
+        return make_server(name, environment=environment).start()
+
+    return start
+
+
+def test_the_tutorial_also_works_on_a_running_server(start_server, tmp_path):
+    """test_tutorial.py runs the whole page, with the trial server that it starts."""
+    set_up = ["Tutorial", "1. Start the server", "2. Set up the clients"]
+    server = start_server()
+    server.client().delete_bucket(Bucket="lake")  # The reader creates it.
+    with Guide(DOCS / "tutorial.md", tmp_path, server, elsewhere=set_up) as guide:
+        for heading in dict.fromkeys(step.heading for step in guide.pending):
+            guide.run(heading)
 
 
 def test_connect_an_engine(start_server, tmp_path):
@@ -116,6 +154,8 @@ def test_free_space(start_server, tmp_path):
 
         guide.run("Find the space", seconds=60)
         guide.run("Expire old snapshots")
+        if s3.get_bucket_versioning(Bucket="lake").get("Status"):
+            guide.shell(re.search("In a versioned bucket, first run `(.+?)`", guide.text)[1])
         guide.run("Empty the trash")
         guide.run("Check that it worked")
         space = json.loads(guide.shell("firn table show lake/db.events --json"))["space"]

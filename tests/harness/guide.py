@@ -20,6 +20,7 @@ import time
 from collections.abc import Collection, Mapping
 
 from harness.manual import DOCS, FENCE, Terminal, blocks_of, set_up_block
+from harness.production import TRUST_VARIABLES
 from harness.server import FirnServer, find_binary
 
 GUIDES = DOCS / "guides"
@@ -36,6 +37,8 @@ VARYING = [
     rf"\b{NUMBER} ?(?:us|ms|s|min|h|seconds?|minutes?|hours?)\b",
     rf"\b{NUMBER} ?%",
 ]
+# `firn table` prints such a line every five seconds while a job runs.
+PROGRESS = re.compile(r"^(Running( on node \d+)?(: .*)?|Waiting for another job to finish)\n", re.M)
 
 
 def shows(shown: str, printed: str, any_counts: bool = False) -> bool:
@@ -75,7 +78,7 @@ class Guide:
     """One terminal in `folder`, after the manual's shell set-up. Programs in `folder`/bin come first on its PATH.
 
     `replacements` maps the page's example values to the test's, in commands and in output. With a `server`, it starts
-    with that server's address and root key. `elsewhere` names the sections that another test runs.
+    with that server's address, root key and CA. `elsewhere` names the sections that another test runs.
     """
 
     def __init__(self, page: str | pathlib.Path, folder: pathlib.Path, server: FirnServer | None = None, *,
@@ -88,6 +91,8 @@ class Guide:
         if server:
             self.replacements = {"http://127.0.0.1:9000": server.endpoint, "trial-password": server.secret_key,
                                  "AWS_ACCESS_KEY_ID=admin": f"AWS_ACCESS_KEY_ID={server.access_key}"}
+        if server and server.ca_file:
+            environment = dict.fromkeys(TRUST_VARIABLES, str(server.ca_file)) | dict(environment or {})
         folder.mkdir(parents=True, exist_ok=True)
         path = [folder / "bin", find_binary().parent, pathlib.Path(sys.executable).parent, os.defpath]
         self.terminal = Terminal(folder, {"HOME": str(folder), "PATH": ":".join(map(str, path)), "LANG": "C.UTF-8",
@@ -107,7 +112,7 @@ class Guide:
 
     def shell(self, script: str) -> str:
         """Runs a step of the test's own in the reader's terminal."""
-        return self.terminal.run(self.localized(script))
+        return PROGRESS.sub("", self.terminal.run(self.localized(script)))
 
     def take(self, heading: str, language: str) -> str:
         """Returns the section's next block of that language. Its output, if any, remains as a `text` block."""
