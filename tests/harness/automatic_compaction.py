@@ -5,15 +5,14 @@ import itertools
 import time
 
 from harness.compaction import new_table
-from harness.server import FirnServer
 from harness.table_admin import AUTOMATIC, TableAdmin, wait_for
 from harness.worker_gate import WorkerGate
 
 
 class Automatic:
-    def __init__(self, folder):
+    def __init__(self, folder, start_server):
         self.gate = WorkerGate(folder / "gate")
-        self.server = FirnServer(folder / "data", environment=AUTOMATIC | self.gate.environment)
+        self.server = start_server(AUTOMATIC | self.gate.environment)
         self.admin = TableAdmin(self.server)
         self.days = itertools.count(1)
 

@@ -28,7 +28,9 @@ def s3_keys(server):
 
 
 def pyiceberg_catalog(server, warehouse, settings=None):
-    """With OAuth2 and the S3 keys, unless `settings` replace them. The catalog supplies the S3 endpoint."""
+    """With OAuth2 and the S3 keys, unless `settings` replace them. The catalog supplies the S3 endpoint.
+
+    Except with the root key, PyIceberg prefers vended credentials to the S3 keys."""
     if settings is None:
         settings = oauth_settings(server) | s3_keys(server)
     return RestCatalog("firn", uri=catalog_uri(server), warehouse=warehouse, **settings)

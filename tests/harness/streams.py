@@ -4,7 +4,7 @@ import json
 import time
 import uuid
 
-from harness.catalog import Rest, table_path
+from harness.catalog import new_warehouse, table_path
 from harness.table_admin import TableAdmin
 from harness.table_writer import LIST_WRITER, TableWriter
 
@@ -20,11 +20,7 @@ class Stream(TableWriter):
     """Each checkpoint appends one row, with ids from 1. `time_ms` dates the next snapshots, if it is set."""
 
     def __init__(self, server, warehouse=None, name="t"):
-        if warehouse is None:
-            warehouse = f"s-{uuid.uuid4().hex[:20]}"
-            assert server.wire().put(f"/{warehouse}").status == 200
-            Rest(server, warehouse).create_namespace("db")
-        super().__init__(server, warehouse, name)
+        super().__init__(server, warehouse or new_warehouse(server), name)
         self.job_id, self.checkpoints, self.time_ms = uuid.uuid4().hex, 0, None
 
     def connect(self, server):

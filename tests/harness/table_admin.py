@@ -31,10 +31,10 @@ class AdminError(Exception):
 
 def wait_for(look: Callable[[], T], seconds: float = 60) -> T:
     """The first true result of `look`."""
-    deadline = time.monotonic() + seconds
+    began = time.monotonic()
     while not (found := look()):
-        assert time.monotonic() < deadline, "the condition never held"
-        time.sleep(0.02)
+        assert (waited := time.monotonic() - began) < seconds, "the condition never held"
+        time.sleep(min(max(0.02, waited / 20), 0.25))  # On a busy machine, the polls would take the job's CPU.
     return found
 
 

@@ -11,7 +11,7 @@ import pytest
 from pyiceberg.exceptions import BadRequestError
 
 from harness import avro_files
-from harness.catalog import Rest, pyiceberg_catalog
+from harness.catalog import Rest, oauth_settings, pyiceberg_catalog, s3_keys
 from harness.table_admin import TableAdmin
 from harness.table_reader import Objects
 from harness.table_writer import parquet_bytes
@@ -20,7 +20,9 @@ from harness.table_writer import parquet_bytes
 class Lake:
     def __init__(self, server, warehouse):
         self.warehouse, self.objects, self.admin = warehouse, Objects(server), TableAdmin(server)
-        self.catalog = pyiceberg_catalog(server, warehouse)
+        # Vended credentials would not reach the files outside the table.
+        settings = oauth_settings(server) | s3_keys(server) | {"header.X-Iceberg-Access-Delegation": "none"}
+        self.catalog = pyiceberg_catalog(server, warehouse, settings)
 
     def create(self, **row):
         return self.catalog.create_table("db.t", pyarrow.Table.from_pylist([row]).schema)

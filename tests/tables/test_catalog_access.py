@@ -7,7 +7,7 @@ import pytest
 import requests
 from pyiceberg.exceptions import OAuthError
 
-from harness.catalog import failure, oauth_settings, pyiceberg_catalog, set_property, table_path
+from harness.catalog import Rest, failure, oauth_settings, pyiceberg_catalog, set_property, table_path
 
 
 @pytest.mark.parametrize("authorization", [None, "Bearer nonsense", "altered", "Basic YTpi"])
@@ -33,7 +33,9 @@ def test_a_wrong_secret_gets_no_token(server, warehouse):
         pyiceberg_catalog(server, warehouse, oauth_settings(server) | {"credential": f"{server.access_key}:wrong"})
 
 
-def test_no_response_carries_the_root_credential(server, rest):
+def test_no_response_carries_the_root_credential(server, warehouse):
+    server = server.administrator
+    rest = Rest(server, warehouse)
     rest.create_table("t")
     asked = {"X-Iceberg-Access-Delegation": "vended-credentials,remote-signing"}
     for response in (

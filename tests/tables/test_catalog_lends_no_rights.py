@@ -59,6 +59,12 @@ def user(server, warehouse):
 
 
 @pytest.fixture
+def catalog(server, warehouse):
+    """With the root key, whose S3 rights are not narrowed by vended credentials."""
+    return pyiceberg_catalog(server.administrator, warehouse)
+
+
+@pytest.fixture
 def secret(catalog):
     table = catalog.create_table("db.secret", schema=rows(1).schema)
     table.append(rows(3))

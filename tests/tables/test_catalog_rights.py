@@ -157,7 +157,8 @@ def test_vended_credentials_reach_one_table(server, rest, warehouse, s3):
     assert error_code(assume_role, holder) == "AccessDenied"
 
 
-def test_the_root_key_gets_credentials_only_from_their_endpoint(server, rest, warehouse):
+def test_the_root_key_gets_credentials_only_from_their_endpoint(server, warehouse):
+    rest = Rest(server.administrator, warehouse)
     created = rest.ok("POST", "namespaces/db/tables", {"name": "t", "schema": SCHEMA}, headers=VEND)
     for response in (created, rest.ok("GET", table_path("t"), headers=VEND)):
         assert response["config"] == {} and "storage-credentials" not in response

@@ -1,14 +1,12 @@
 """Writers commit while a compaction is between its scan and its commit. No row may be lost, doubled or resurrected."""
 
 import json
-import shutil
 
 import pytest
 
 from harness.catalog_proxy import CatalogProxy
 from harness.compaction import check_snapshot, ids, large_files, new_table, rows, small_files
 from harness.manifest_schemas import DATA, EQUALITY_DELETES, POSITION_DELETES
-from harness.server import FirnServer
 from harness.small_catalog import SmallCatalog
 from harness.table_admin import TableAdmin
 from harness.table_writer import TableWriter
@@ -19,9 +17,9 @@ METHODS = pytest.mark.parametrize("method", ["rewritten", "stitched"])
 
 
 class Race:
-    def __init__(self, folder):
+    def __init__(self, folder, start_server):
         self.gate = WorkerGate(folder / "gate")
-        self.server = FirnServer(folder / "data", environment=self.gate.environment)
+        self.server = start_server(self.gate.environment)
         self.admin = TableAdmin(self.server)
 
     def table(self, format_version=2, method="rewritten"):
@@ -35,18 +33,14 @@ class Race:
         return self.gate.holding(self.admin, table.full_name)
 
     def leftovers(self, table):
-        listed = self.server.client().list_objects_v2(Bucket=table.warehouse)["Contents"]
+        listed = self.server.client().list_objects_v2(Bucket=table.warehouse, Prefix="db/")["Contents"]
         paths = {f"s3://{table.warehouse}/{each['Key']}" for each in listed if "/firn-" in each["Key"]}
         return paths - table.refresh().reachable()
 
 
 @pytest.fixture(scope="module")
-def race(tmp_path_factory):
-    made = Race(tmp_path_factory.mktemp("race"))
-    made.server.start()
-    yield made
-    assert made.server.stop() == 0, made.server.log_tail()
-    shutil.rmtree(made.server.root)
+def race(tmp_path_factory, start_module_server):
+    return Race(tmp_path_factory.mktemp("race"), start_module_server)
 
 
 def without(*gone):

@@ -46,7 +46,7 @@ def test_tables_without_protection_are_warned_of_and_those_of_the_catalog_are_no
     assert len(result["warnings"]) == len(expected)
     for warning, (kind, location) in zip(result["warnings"], expected, strict=True):
         assert f"{kind} table at s3://{warehouse}/{location} " in warning and '"expire-lake/"' in warning
-        wait_for(lambda warning=warning: warning.split(" can ")[1] in server.log_path.read_text())
+        wait_for(lambda warning=warning: warning.split(" can ")[1] in server.log_text())
     [note] = result["notes"]
     assert "db.own" in note and "do not expire" in note
 

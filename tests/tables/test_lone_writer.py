@@ -2,7 +2,6 @@
 
 import itertools
 import re
-import shutil
 import time
 
 import pytest
@@ -13,7 +12,6 @@ from harness.compaction import ids, new_table, rows, small_files
 from harness.firn import Firn
 from harness.lone_writer import MAINTENANCE, PyIcebergWriter, duckdb_writer, write_beside_compactions
 from harness.manifest_schemas import DATA
-from harness.server import FirnServer
 from harness.table_admin import TableAdmin, wait_for
 from harness.table_jobs import await_run, runs
 from harness.table_writer import TableWriter
@@ -22,11 +20,8 @@ WAITING_FOR_BRANCH = "Waiting for a branch or a staged snapshot to be published"
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    made = FirnServer(tmp_path_factory.mktemp("lone"), environment=MAINTENANCE).start()
-    yield made
-    assert made.stop() == 0, made.log_tail()
-    shutil.rmtree(made.root)
+def server(start_module_server):
+    return start_module_server(MAINTENANCE)
 
 
 def compactions(table):

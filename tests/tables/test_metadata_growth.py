@@ -52,11 +52,12 @@ def test_a_property_keeps_them(server, warehouse, properties):
 
 
 def test_a_versioned_bucket_keeps_no_versions_of_them(server, warehouse):
-    server.client().put_bucket_versioning(Bucket=warehouse, VersioningConfiguration={"Status": "Enabled"})
+    s3 = server.administrator.client()
+    s3.put_bucket_versioning(Bucket=warehouse, VersioningConfiguration={"Status": "Enabled"})
     stream = Stream(server, warehouse).create(properties=SHORT_LOG)
     touch(stream, 9)
     stream.job("expire", older_than="0s")
-    listed = server.client().list_object_versions(Bucket=warehouse)
+    listed = s3.list_object_versions(Bucket=warehouse)
     assert len(listed["Versions"]) == 4 and "DeleteMarkers" not in listed
 
 

@@ -414,7 +414,7 @@ def test_bad_tables_and_namespaces_are_named_and_hide_no_others(make_server, mak
     wait_for(lambda: len(table.refresh().files()) == 1, 120)
     skipped = TableAdmin(server).call("GET", "tables", warehouse="other")["skipped"]
     assert [each.split(".")[0] for each in skipped] == [f"Skipped the tables of b{n}" for n in (400, 403, 500)]
-    log = server.log_path.read_text()
+    log = server.log_text()
     assert log.count("Skipped the tables of b500") == log.count("cannot poll table other/a_closed.t29") == 1
 
 

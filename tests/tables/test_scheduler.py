@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 
-from harness.catalog import SCHEMA, Rest, table_path
+from harness.catalog import SCHEMA, Rest, new_warehouse, table_path
 from harness.catalog_proxy import CatalogProxy
 from harness.firn import Firn
 from harness.small_catalog import SmallCatalog, error
@@ -22,11 +22,8 @@ class Lake:
 
     def __init__(self, server):
         self.server, self.gate, self.admin = server, WorkerGate.of(server), TableAdmin(server)
-        self.name = f"lake-{uuid.uuid4().hex[:8]}"
-        server.start()
+        self.name = new_warehouse(server.start())
         self.s3 = server.client()
-        self.s3.create_bucket(Bucket=self.name)
-        Rest(server, self.name).create_namespace("db")
 
     def table(self, name="t", files=10):
         return small_files(self.server, self.name, name, files)

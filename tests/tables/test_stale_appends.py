@@ -39,7 +39,7 @@ def unaware(table):
 
 
 def keys(server, table):
-    return {each["Key"] for each in server.client().list_objects_v2(Bucket=table.warehouse)["Contents"]}
+    return {each["Key"] for each in server.administrator.client().list_objects_v2(Bucket=table.warehouse)["Contents"]}
 
 
 @FORMATS

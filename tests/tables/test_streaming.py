@@ -2,7 +2,7 @@
 
 import time
 
-from harness.catalog import Rest
+from harness.catalog import new_warehouse
 from harness.table_admin import AUTOMATIC
 from harness.table_writer import TableWriter
 
@@ -11,9 +11,7 @@ def test_upserts_never_fail_and_the_file_count_stays_bounded(make_server, rng, f
     """Each commit has an append and an equality delete. The long form runs for ten minutes with default settings."""
     commits, interval, environment = (600, 1, {"FIRN_TABLE_MAINTENANCE": "auto"}) if full else (150, 0.05, AUTOMATIC)
     server = make_server(environment=environment).start()
-    server.client().create_bucket(Bucket="lake")
-    Rest(server, "lake").create_namespace("db")
-    table = TableWriter(server, "lake").create()
+    table = TableWriter(server, new_warehouse(server)).create()
     expected, counts, start = {}, [], time.monotonic()
     for number in range(commits):
         time.sleep(max(0, start + number * interval - time.monotonic()))

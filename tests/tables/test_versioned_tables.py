@@ -1,13 +1,12 @@
 """The guard and table maintenance in versioned and locked buckets."""
 
 import datetime
-import uuid
 
 import pytest
 from botocore.exceptions import ClientError
 
 from harness import compaction
-from harness.catalog import Rest, table_path
+from harness.catalog import new_warehouse, table_path
 from harness.table_admin import TableAdmin, wait_for
 from harness.table_jobs import rows_of
 from harness.table_tiering import DatedTable
@@ -25,13 +24,12 @@ class VersionedTable(DatedTable):
     """In a bucket of its own, with object lock if `lock` is true or a default retention."""
 
     def __init__(self, server, lock=False):
-        self.s3, self.admin, self.bucket = server.client(), TableAdmin(server), f"t-{uuid.uuid4().hex[:20]}"
-        self.s3.create_bucket(Bucket=self.bucket, ObjectLockEnabledForBucket=bool(lock))
+        self.s3, self.admin, self.bucket = server.administrator.client(), TableAdmin(server), new_warehouse(server)
         self.set_versioning("Enabled")
-        if isinstance(lock, dict):
-            configuration = {"ObjectLockEnabled": "Enabled", "Rule": {"DefaultRetention": lock}}
+        if lock:
+            rule = {"Rule": {"DefaultRetention": lock}} if isinstance(lock, dict) else {}
+            configuration = {"ObjectLockEnabled": "Enabled"} | rule
             self.s3.put_object_lock_configuration(Bucket=self.bucket, ObjectLockConfiguration=configuration)
-        Rest(server, self.bucket).create_namespace("db")
         super().__init__(server, self.bucket)
         self.create()
 
