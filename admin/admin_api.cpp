@@ -5,12 +5,22 @@
 #include <boost/json/serialize.hpp>
 #include <utility>
 
+#include "firn/node/cluster.h"
 #include "firn/node/node.h"
 #include "on_demand_jobs.h"
 #include "route_table.h"
 
 namespace firn::server {
 namespace {
+
+constexpr unsigned kMisdirected = 421;
+
+/// This node's number and address, for a client that must reach it again through a load balancer.
+boost::json::object served_by(const Cluster& cluster) {
+  const auto address = cluster.roster().find(cluster.own());
+  return {{"node", cluster.own().value},
+          {"address", address ? address->host + ":" + std::to_string(address->port) : ""}};
+}
 
 Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, const MountedServices& mounted,
                                    gateway::AdminRequest message) {
@@ -21,8 +31,15 @@ Task<gateway::AdminReply> dispatch(Node& node, OnDemandJobs& jobs, const Mounted
   }
   const RouteRequest request{std::move(message), std::move(match->path), match->route->action};
   CO_TRY(co_await check_resource(request, match->route->resource));
+  const Cluster* const cluster = node.cluster();
+  const std::string wanted = cluster != nullptr ? request.http.parameter("on-node") : "";
+  if (!wanted.empty() && wanted != "any" && wanted != std::to_string(cluster->own().value)) {
+    const boost::json::object other{{"served_by", served_by(*cluster)}};
+    co_return gateway::AdminReply{kMisdirected, boost::json::serialize(other) + "\n"};
+  }
   const RouteContext context{node, jobs, request, mounted};
-  CO_TRY_LET(const auto content, co_await match->route->handler(context));
+  CO_TRY_LET(auto content, co_await match->route->handler(context));
+  if (!wanted.empty()) content["served_by"] = served_by(*cluster);
   co_return gateway::AdminReply{match->route->status, boost::json::serialize(content) + "\n"};
 }
 

@@ -18,7 +18,7 @@ Result<boost::json::object> OnDemandJobs::start(const std::string& name, Work wo
   }
   if (!gate_.enter()) return error(Errc::cancelled, "the server is shutting down");
   if (runs.size() == kKept) runs.pop_front();
-  runs.push_back({.run = ++runs_});
+  runs.push_back({.run = ++runs_, .started_unix_ms = system_clock_source().now_unix_ms()});
   boost::asio::co_spawn(runtime_.io(0), carry_out(name, std::move(work)),
                         boost::asio::detached);  // close() waits at the gate.
   return state(name, runs_);
@@ -54,7 +54,8 @@ boost::json::object OnDemandJobs::state(const std::string& name, std::optional<s
   auto job = std::prev(runs.end());
   if (run) job = std::find_if(runs.begin(), runs.end(), [&](const Job& each) { return each.run == *run; });
   if (job == runs.end()) return never;
-  boost::json::object state{{"job", name}, {"run", job->run}, {"state", job->state}};
+  boost::json::object state{
+      {"job", name}, {"run", job->run}, {"state", job->state}, {"started_unix_ms", job->started_unix_ms}};
   if (job->progress) {
     const Progress now = job->progress();
     state["progress"] =

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "firn/base/clock.h"
 #include "firn/base/gate.h"
 #include "firn/base/result.h"
 #include "firn/base/runtime.h"
@@ -46,6 +47,7 @@ class OnDemandJobs {
   static constexpr std::size_t kKept = 8;
   struct Job {
     std::uint64_t run = 0;
+    UnixMs started_unix_ms = 0;
     std::string state = "running";
     std::string error;
     bool unavailable = false;  ///< It failed for lack of a leader or a quorum.

@@ -1,12 +1,17 @@
 #include "admin_client.h"
 
+#include <atomic>
 #include <chrono>
+#include <mutex>
+#include <optional>
 #include <pugixml.hpp>
+#include <set>
 
 #include "firn/base/clock.h"
 #include "firn/base/json_reader.h"
 #include "firn/base/try.h"
 #include "firn/outbound/url.h"
+#include "json_fields.h"
 #include "progress.h"
 #include "text.h"
 
@@ -15,6 +20,9 @@ namespace {
 
 constexpr std::string_view kPrefix = "/firn/admin/v1/";
 constexpr unsigned kFirstFailure = 300;
+constexpr unsigned kMisdirected = 421;
+/// A load balancer that picks at random misses a node in fewer than one of 10,000 such series.
+constexpr std::size_t kAttemptsPerNode = 16;
 
 Errc code_of(unsigned status) {
   constexpr unsigned kForbidden = 403, kConflict = 409, kInternal = 500, kNotImplemented = 501;
@@ -41,13 +49,93 @@ Result<boost::json::object> parse_answer(const outbound::Response& answer) {
   return std::move(value.as_object());
 }
 
+/// Repeats a request until the endpoint leads to its node. Empty if it does not. Other nodes do not execute it.
+std::optional<Result<outbound::Response>> repeat_until_directed(const AdminClient& endpoint,
+                                                                const outbound::UnsignedRequest& request) {
+  std::set<std::string> others;
+  std::size_t attempts = 0;
+  do {
+    auto response = endpoint.send(request);
+    if (!response) return response;
+    // Release 0.4.0 ignores on-node, so its response may be any node's.
+    const bool is_anonymous =
+        response->status < kFirstFailure && response->body.find("\"served_by\":") == std::string::npos;
+    if (response->status != kMisdirected && !is_anonymous) return response;
+    others.insert(is_anonymous ? "" : response->body);
+  } while (++attempts < kAttemptsPerNode * others.size());
+  return std::nullopt;
+}
+
 }  // namespace
+
+struct AdminClient::Pin {
+  AdminClient endpoint;
+  std::atomic<std::uint64_t> node = 0;  ///< 0 until a node of a cluster has responded.
+  std::string address = {};             ///< Constant once `node` is set.
+  std::atomic<bool> prefers_address = false;
+  std::once_flag learned = {};
+};
+
+AdminClient AdminClient::pinned() const {
+  AdminClient copy = *this;
+  copy.pin_ = std::make_shared<Pin>(AdminClient(http_, credential_, terminal_));
+  return copy;
+}
+
+AdminClient AdminClient::at_node(std::uint64_t node, const std::string& address) const {
+  AdminClient other = at(address);
+  if (!pin_ || pin_->node == 0) return other;
+  other.pin_ = std::make_shared<Pin>(pin_->endpoint, node, address, true);
+  return other;
+}
+
+bool AdminClient::is_load_balanced(const std::string& path) const {
+  if (!pin_ || pin_->node == 0) return false;
+  for (std::size_t i = 0; i < kAttemptsPerNode; ++i) {
+    const auto response = pin_->endpoint.send({.method = "GET",
+                                               .path = std::string(kPrefix) + path,
+                                               .query = {{"on-node", std::to_string(pin_->node.load())}}});
+    if (!response || response->status == kMisdirected) return response.has_value();
+  }
+  return false;
+}
+
+/// There are two ways to a node: its own address, which may be closed to this machine, and the endpoint, which may
+/// never pick it. The one that worked last is tried first.
+Result<outbound::Response> AdminClient::send_to_node(const outbound::UnsignedRequest& request) const {
+  const bool prefers_address = pin_->prefers_address;
+  if (!prefers_address) {
+    if (auto response = repeat_until_directed(pin_->endpoint, request)) return *std::move(response);
+  }
+  auto direct = at(pin_->address).send(request);
+  if (direct && direct->status != kMisdirected) {
+    pin_->prefers_address = true;
+    return direct;
+  }
+  if (!prefers_address) return direct;
+  auto response = repeat_until_directed(pin_->endpoint, request);
+  if (!response || !*response) return direct;
+  pin_->prefers_address = false;
+  return *std::move(response);
+}
 
 Result<boost::json::object> AdminClient::call(const std::string& method, const std::string& path, Parameters parameters,
                                               const std::string& body) const {
-  TRY_LET(const outbound::Response response,
-          send({.method = method, .path = std::string(kPrefix) + path, .query = std::move(parameters), .body = body}));
-  return parse_answer(response);
+  const std::uint64_t node = pin_ ? pin_->node.load() : 0;
+  if (pin_) parameters.emplace_back("on-node", node == 0 ? "any" : std::to_string(node));
+  const outbound::UnsignedRequest request{
+      .method = method, .path = std::string(kPrefix) + path, .query = std::move(parameters), .body = body};
+  TRY_LET(const outbound::Response response, node == 0 ? send(request) : send_to_node(request));
+  TRY_LET(boost::json::object content, parse_answer(response));
+  if (!pin_ || !content.contains("served_by")) return content;
+  if (node == 0)
+    std::call_once(pin_->learned, [&] {
+      const boost::json::object served_by = object_at(content, "served_by");
+      pin_->address = text_at(served_by, "address");
+      pin_->node = number_in(served_by, "node");
+    });
+  content.erase("served_by");
+  return content;
 }
 
 Result<outbound::Response> AdminClient::call_s3(outbound::UnsignedRequest request) const {

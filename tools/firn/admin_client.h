@@ -2,6 +2,8 @@
 
 #include <boost/json/object.hpp>
 #include <chrono>
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -48,14 +50,27 @@ class AdminClient {
   /// For another node of the same cluster, "host:port".
   AdminClient at(const std::string& address) const { return {http_.at(address), credential_, terminal_}; }
 
+  /// For a command whose requests belong to one node, although the endpoint may be a load balancer. All calls of the
+  /// result and of its copies go to the node that responds to the first.
+  AdminClient pinned() const;
+  /// For another node. If its address does not respond, calls go through the endpoint, which needs `pinned`.
+  AdminClient at_node(std::uint64_t node, const std::string& address) const;
+  /// Whether the endpoint of a pinned client also leads to other nodes. Sends GET `path` several times.
+  bool is_load_balanced(const std::string& path) const;
+
   std::string url() const { return http_.endpoint().url(); }
   const Terminal& terminal() const { return terminal_; }
   std::chrono::seconds silence_max() const { return http_.options().silence_max; }
 
  private:
+  struct Pin;
+
+  Result<outbound::Response> send_to_node(const outbound::UnsignedRequest& request) const;
+
   HttpClient http_;
   Credential credential_;
   Terminal terminal_;
+  std::shared_ptr<Pin> pin_;  ///< Null if any node may respond.
 };
 
 /// The parameters of AssumeRoleWithWebIdentity. Without a role, the token's claims give the rights.

@@ -25,7 +25,7 @@ struct JobRequest {
 };
 
 /// Starts the job or attaches to it, and returns its result, however long that takes. `observe` receives each poll's
-/// `progress`. It is empty if the server reports none.
+/// `progress`. It is empty if the server reports none. Behind a load balancer, `server` must be pinned.
 Result<boost::json::object> run_job(const AdminClient& server, const JobRequest& job,
                                     const std::function<void(const boost::json::object&)>& observe);
 

@@ -11,19 +11,40 @@ namespace firn::cli {
 
 using boost::json::object;
 
+AdminClient at_peer(const AdminClient& server, const object& peer) {
+  return server.at_node(number_in(peer, "node"), text_at(peer, "address"));
+}
+
 std::vector<PeerResponse> ask_peers(const AdminClient& server, const object& jobs, const std::string& path) {
   std::vector<std::future<PeerResponse>> pending;
   for (const auto& each : array_at(jobs, "peers")) {
     const object& peer = each.as_object();
-    pending.push_back(std::async(std::launch::async,
-                                 [node = number_in(peer, "node"), client = server.at(text_at(peer, "address")), &path] {
-                                   return PeerResponse{node, client.url(), client.call("GET", path, {})};
-                                 }));
+    pending.push_back(
+        std::async(std::launch::async, [node = number_in(peer, "node"), client = at_peer(server, peer), &path] {
+          return PeerResponse{node, client, client.call("GET", path, {})};
+        }));
   }
   std::vector<PeerResponse> responses;
   responses.reserve(pending.size());
   for (auto& each : pending) responses.push_back(each.get());
   return responses;
+}
+
+AdminClient node_of_job(const AdminClient& server, const std::string& path) {
+  const auto rank = [](const object& job) {
+    return std::pair(text_at(job, "state") == "running", number_in(job, "started_unix_ms"));
+  };
+  AdminClient found = server.pinned();
+  const auto own = found.call("GET", path, {});
+  if (!own || !found.is_load_balanced(path)) return found;
+  const object jobs = found.call("GET", "jobs", {}).value_or({});
+  auto best = rank(*own);
+  for (const PeerResponse& peer : ask_peers(found, jobs, path)) {
+    if (!peer.response || rank(*peer.response) <= best) continue;
+    best = rank(*peer.response);
+    found = peer.client;
+  }
+  return found;
 }
 
 object find_job_elsewhere(const AdminClient& server, const std::string& path, const std::string& absent) {
@@ -33,7 +54,7 @@ object find_job_elsewhere(const AdminClient& server, const std::string& path, co
   for (const PeerResponse& peer : ask_peers(server, *jobs, path)) {
     const std::string state = peer.response ? text_at(*peer.response, "state") : absent;
     if (state == absent || text_at(found, "state") == "running") continue;
-    found = {{"node", peer.node}, {"endpoint", peer.url}, {"state", state}};
+    found = {{"node", peer.node}, {"endpoint", peer.client.url()}, {"state", state}};
   }
   return found;
 }

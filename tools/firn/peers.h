@@ -14,13 +14,20 @@ namespace firn::cli {
 
 struct PeerResponse {
   std::uint64_t node = 0;
-  std::string url;
+  AdminClient client;
   Result<boost::json::object> response;
 };
+
+/// The client for one of the `peers` of a response to `server`.
+AdminClient at_peer(const AdminClient& server, const boost::json::object& peer);
 
 /// Sends GET `path` to all `peers` of a response to GET jobs, in parallel.
 std::vector<PeerResponse> ask_peers(const AdminClient& server, const boost::json::object& jobs,
                                     const std::string& path);
+
+/// The client for a job whose state is at GET `path`. It is pinned to the node at the endpoint. Behind a load balancer,
+/// it is pinned to the node that runs the job, or else ran it last.
+AdminClient node_of_job(const AdminClient& server, const std::string& path);
 
 /// Finds the other node whose response to GET `path` has a `state` other than `absent`, and prefers one that is
 /// running. Returns `node`, `endpoint` and `state`, or nothing.

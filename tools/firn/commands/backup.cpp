@@ -85,7 +85,8 @@ Result<> copy_to_output(const AdminClient& server, const boost::json::object& pr
 }
 
 Result<boost::json::object> request_backup(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  const AdminClient server = endpoint.pinned();
   TRY_LET(const JobRequest job, backup_job(arguments, environment));
   const bool is_download = arguments.text("FILE") == "-";
   const std::string title = "Backing up the metadata";

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "command.h"
+#include "firn/base/try.h"
 #include "json_fields.h"
 #include "peers.h"
 #include "progress.h"
@@ -33,10 +34,10 @@ void add_peers(const AdminClient& server, boost::json::object& result) {
 }
 
 Result<boost::json::object> request_jobs(const Arguments& arguments, const Environment& environment) {
-  const auto server = connect(arguments, environment);
-  if (!server) return server.error();
-  auto result = server->call("GET", "jobs", {});
-  if (result && result->contains("peers") && !arguments.flag("--local")) add_peers(*server, *result);
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  const AdminClient server = endpoint.pinned();
+  auto result = server.call("GET", "jobs", {});
+  if (result && result->contains("peers") && !arguments.flag("--local")) add_peers(server, *result);
   return result;
 }
 

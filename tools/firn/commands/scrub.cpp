@@ -11,6 +11,7 @@
 
 #include "command.h"
 #include "commands/status.h"
+#include "firn/base/try.h"
 #include "job_run.h"
 #include "json_fields.h"
 #include "progress.h"
@@ -64,17 +65,17 @@ class ScrubProgress {
 
 Result<boost::json::object> request_scrub(const Arguments& arguments, const Environment& environment) {
   if (arguments.flag("--attach") && arguments.number("--rate") != 0) return usage("--attach cannot change the rate");
-  const auto server = connect(arguments, environment);
-  if (!server) return server.error();
-  const auto status = server->call("GET", "status", {});
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  const AdminClient server = endpoint.pinned();
+  const auto status = server.call("GET", "status", {});
   if (!status) return status.error();
   const JobRequest job{
       "scrub", {{"bytes-per-second", std::to_string(arguments.number("--rate"))}}, arguments.flag("--attach")};
-  ScrubProgress progress(server->terminal());
+  ScrubProgress progress(server.terminal());
   auto nodes = nodes_to_scrub(*status);
-  if (nodes.empty()) return progress.run(*server, 0, job);
+  if (nodes.empty()) return progress.run(server, 0, job);
   scrub_each(nodes, [&](const NodeScrub& node) {
-    return progress.run(node.address.empty() ? *server : server->at(node.address), node.node, job);
+    return progress.run(node.address.empty() ? server : server.at_node(node.node, node.address), node.node, job);
   });
   return merge_scrubs(nodes);
 }

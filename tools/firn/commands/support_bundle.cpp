@@ -17,6 +17,7 @@
 #include "firn/base/try.h"
 #include "help.h"
 #include "json_fields.h"
+#include "peers.h"
 #include "progress.h"
 #include "request.h"
 #include "text.h"
@@ -134,7 +135,8 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
   std::string path = arguments.text("FILE");
   if (path.empty()) path = fmt::format("firn-support-{:%Y%m%d-%H%M%S}.zip", fmt::gmtime(std::time(nullptr)));
   if (std::error_code unknown; std::filesystem::exists(path, unknown)) return usage(path + " already exists");
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  const AdminClient server = endpoint.pinned();
   Progress progress(server.terminal(), "Collecting", "The bundle is incomplete or was not written.");
   // This names the other nodes without needing a metadata leader. A server that rejects it may still give the rest.
   const auto jobs = server.call("GET", "jobs", {});
@@ -145,7 +147,7 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
   nodes.emplace_back(own_folder(jobs.value_or({})), server);
   for (const auto& each : array_at(jobs.value_or({}), "peers")) {
     const object& peer = each.as_object();
-    nodes.emplace_back(fmt::format("node-{}/", number_in(peer, "node")), server.at(text_at(peer, "address")));
+    nodes.emplace_back(fmt::format("node-{}/", number_in(peer, "node")), at_peer(server, peer));
   }
 
   // All at once, so that the timeouts of frozen nodes do not add up.
@@ -154,7 +156,7 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
   const auto begin = [&](const AdminClient& client, const std::string& folder, const std::string& route) {
     pending.push_back(std::async(std::launch::async, &Collector::collect, &collector, client, folder, route));
   };
-  for (const char* route : kClusterRoutes) begin(server, "cluster/", route);
+  for (const char* route : kClusterRoutes) begin(endpoint, "cluster/", route);
   for (const auto& [folder, client] : nodes) {
     for (const char* route : kNodeRoutes) begin(client, folder, route);
   }

@@ -19,6 +19,7 @@
 #include "firn/config/quantities.h"
 #include "firn/gateway/request_feed.h"
 #include "json_fields.h"
+#include "peers.h"
 #include "request.h"
 #include "text.h"
 
@@ -83,7 +84,7 @@ class Tracer {
     if (is_local_) return;
     for (const auto& each : array_at(page, "peers")) {
       const boost::json::object& peer = each.as_object();
-      nodes_.emplace(number_in(peer, "node"), TracedNode{.client = server_.at(text_at(peer, "address"))});
+      nodes_.emplace(number_in(peer, "node"), TracedNode{.client = at_peer(server_, peer)});
     }
   }
 
@@ -145,8 +146,8 @@ Result<boost::json::object> request_trace(const Arguments& arguments, const Envi
   if (const std::string& text = arguments.text("--slower-than"); !text.empty() && !config::parse_go_duration(text)) {
     return usage("--slower-than must be a duration with a unit, such as 250ms or 2s");
   }
-  TRY_LET(AdminClient server, connect(arguments, environment));
-  return Tracer(std::move(server), arguments).run();
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  return Tracer(endpoint.pinned(), arguments).run();
 }
 
 Report render_trace(const boost::json::object&, const Arguments&) { return {}; }

@@ -5,6 +5,7 @@
 #include "firn/base/try.h"
 #include "job_run.h"
 #include "json_fields.h"
+#include "peers.h"
 #include "progress.h"
 #include "request.h"
 #include "text.h"
@@ -58,9 +59,11 @@ constexpr Option kVerifyOptions[]{kAttach};
 
 Result<boost::json::object> run_check(const Arguments& arguments, const Environment& environment,
                                       const std::string& name, const std::string& verb) {
-  TRY_LET(const AdminClient server, connect(arguments, environment));
+  TRY_LET(const AdminClient endpoint, connect(arguments, environment));
+  const bool attaches = arguments.flag("--attach");
+  const AdminClient server = attaches ? node_of_job(endpoint, "jobs/" + name) : endpoint.pinned();
   Progress progress(server.terminal(), verb, continues_on_server(name));
-  return run_job(server, {.name = name, .attach = arguments.flag("--attach")}, [&](const boost::json::object& now) {
+  return run_job(server, {.name = name, .attach = attaches}, [&](const boost::json::object& now) {
     progress.update(activity_of(text_at(now, "phase") == "metadata" ? verb + " the metadata" : verb, now));
   });
 }
