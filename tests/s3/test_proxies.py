@@ -5,6 +5,7 @@ import urllib.request
 
 import pytest
 
+from harness.identities import error_code
 from harness.proxies import proxy
 from harness.raw_requests import chunked, send_lines
 
@@ -68,6 +69,13 @@ def test_signed_framing_headers_verify(front, wire, bucket):
     assert (response.status, wire.head(path).headers.get("x-amz-tagging-count")) == (200, "1"), response
     for method, status in [("GET", 200), ("DELETE", 204)]:
         assert send_lines(front.wire(), method, path, [("content-length", 0)]).status == status
+
+
+def test_the_request_after_a_rejected_upload_is_served(front, bucket):
+    s3 = front.client(read_timeout=20)
+    assert error_code(s3.put_object, Bucket=f"{bucket}-absent", Key="k", Body=bytes(10_000)) == "NoSuchBucket"
+    s3.put_object(Bucket=bucket, Key="k", Body=b"next")
+    assert s3.get_object(Bucket=bucket, Key="k")["Body"].read() == b"next"
 
 
 def test_errors_pass_through(front, bucket):
