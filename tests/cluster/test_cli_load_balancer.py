@@ -244,7 +244,8 @@ def slapd(tmp_path_factory):
 @pytest.fixture(scope="module")
 def site(request, tmp_path_factory, private_ca, slapd):
     root = tmp_path_factory.mktemp("balanced")
-    site = ProductionSite(root, private_ca, environment=slapd.settings(), node_authority=Authority(root / "ca", "nodes"))
+    nodes = Authority(root / "ca", "nodes")
+    site = ProductionSite(root, private_ca, environment=slapd.settings(), node_authority=nodes)
     request.session.servers = [*getattr(request.session, "servers", []), *site.cluster.nodes]
     try:
         yield site.start()
@@ -268,11 +269,12 @@ def remote(tmp_path_factory):
 
 
 def test_the_scripts_have_every_command():
-    completion = subprocess.run([find_binary("firn"), "completion", "bash"], capture_output=True, text=True).stdout
+    completion = subprocess.check_output([find_binary("firn"), "completion", "bash"], text=True)
     names = set(re.findall(r"'([^']+)'", re.search(r"case \$next in (.*)\) typed=", completion)[1]))
     commands = names - {name.split()[0] for name in names if " " in name}
     lines = [line.removeprefix("! ") + " " for script in SCRIPTS for line in lines_of(script)]
-    assert {name for name in commands if not any(line.startswith(name + " ") for line in lines)} == NEED_DRIVES | STREAMS
+    missing = {name for name in commands if not any(line.startswith(name + " ") for line in lines)}
+    assert missing == NEED_DRIVES | STREAMS
 
 
 def test_successive_requests_reach_all_nodes_and_no_other_way_does(site):
@@ -345,7 +347,7 @@ def test_attach_shows_the_last_run_of_any_node(site):
 
 def test_a_backup_is_downloaded_from_the_node_that_made_it(site):
     done = subprocess.run(site.firn.command("metadata", "backup", "-"), env=site.firn.full_environment(),
-                          capture_output=True, timeout=300)
+                          capture_output=True, timeout=300, check=False)
     assert (done.returncode, done.stderr) == (0, b"") and done.stdout
 
 

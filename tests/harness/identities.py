@@ -142,7 +142,7 @@ def make_account(server, name=None, email=None):
     """The root of a new account."""
     name = name or unique("account")
     body = json.dumps({"email": email or f"{name}@example.com"}).encode()
-    response = server.wire().put(f"/firn/admin/v1/accounts/{name}", body=body)
+    response = root(server).wire().put(f"/firn/admin/v1/accounts/{name}", body=body)
     assert response.status in (200, 201), str(response)
     made = json.loads(response.body)
     return Identity(server, made["access_key"], made["secret_key"], name=name, arn=f"arn:aws:iam::{made['id']}:root",

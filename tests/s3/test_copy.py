@@ -47,8 +47,8 @@ def test_small_bodies_are_copied_too(s3, wire, bucket, rng, size):
     assert s3.get_object(Bucket=bucket, Key="copy")["Body"].read() == body
 
 
-def test_a_copy_between_buckets(s3, wire, bucket, source):
-    s3.create_bucket(Bucket=f"{bucket}-2")
+def test_a_copy_between_buckets(server, s3, wire, bucket, source):
+    server.add_bucket(f"{bucket}-2")
     assert wire.put(f"/{bucket}-2/k", headers={"x-amz-copy-source": f"{bucket}/from%2Fsource"}).status == 200
     s3.delete_object(Bucket=bucket, Key="from/source")
     assert s3.get_object(Bucket=f"{bucket}-2", Key="k")["Body"].read() == source

@@ -78,8 +78,8 @@ def test_a_page_size_that_is_no_number_is_refused(wire, forest, value):
     assert wire.get("/forest", query={"max-keys": value}).code == "InvalidArgument"
 
 
-def test_a_page_has_at_most_a_thousand_entries(s3, wire):
-    s3.create_bucket(Bucket="many")
+def test_a_page_has_at_most_a_thousand_entries(server, s3):
+    server.add_bucket("many")
     names = sorted((f"k{i:05}" for i in range(1_234)), key=utf8_order)
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(lambda key: s3.put_object(Bucket="many", Key=key, Body=b""), names))

@@ -135,6 +135,7 @@ def test_a_form_upload_is_a_post_unless_the_rule_names_only_put(make_server, mak
 @pytest.mark.parametrize(("agent", "algorithm"), [("MinIO (Linux; x86_64) minio-py/7.2.20", 0),
                                                   ("MinIO (linux; amd64) madmin-go/3.0.70 mc/RELEASE", 2)])
 def test_admin_replies_are_sealed_in_a_way_that_the_client_knows(server, agent, algorithm):
+    server = server.administrator
     sealed = server.wire().get("/minio/admin/v3/list-users", headers={"user-agent": agent}).body
     assert sealed[32] == algorithm and isinstance(json.loads(unseal(server.secret_key, sealed)), dict)
 

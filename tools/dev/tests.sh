@@ -130,7 +130,7 @@ test_default() {
   local checks=$!
   phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" "${smoke[@]}" -m "not engines" "${feature_folders[@]}"
   # One worker, because each would start four nodes and collect the tests.
-  phase "production profile" run_python_tests "${smoke[@]}" --production -m "not engines" s3 tables
+  phase "production profile" run_python_tests "${smoke[@]}" --production -m "not engines" s3 identity tables
   join_background $checks build/compile-checks.log
   # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
   phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
