@@ -15,7 +15,7 @@ from harness.sites import Site, eventually
 from harness.streams import Stream
 
 KIB = 1 << 10
-BUCKETS = ("scanned", "behind", "near", "tiny", "damaged", "lost", "foreign")
+BUCKETS = ("scanned", "behind", "near", "tiny", "damaged", "lost", "foreign", "full-1", "full-2", "current")
 TRANSFERS = ("log", "versions", "bytes", "bodies", "delta")
 
 
@@ -118,6 +118,23 @@ def test_few_or_tiny_bodies_need_no_second_round_trip(linked, rng, bucket, count
     east.settle(bucket=bucket)
     assert listing(west, bucket) == listing(east, bucket)
     assert (proxy.calls["bodies"], proxy.calls["bytes"]) == (0, 0)
+
+
+def test_backlogs_stay_within_the_window_and_hold_back_no_bucket_that_has_caught_up(linked, rng):
+    east, west, proxy = linked
+    # A batch of 1 MiB counts as 1.5 MiB. These two backlogs would need 72 MiB, and the window has 64.
+    bodies, released = small_objects(rng, 96, 256 * KIB), threading.Event()
+    proxy.hook = lambda call, _: None if call != "bodies" or released.wait(50) else DROP
+    write_backlog(linked, "full-1", bodies, lambda: fill(east, "full-2", bodies))
+    try:
+        eventually(lambda: proxy.calls["bodies"] >= 42)
+        east.s3.put_object(Bucket="current", Key="small", Body=rng.randbytes(100_000))
+        east.settle(bucket="current")
+        assert proxy.calls["bodies"] == 42
+    finally:
+        released.set()
+    for bucket in ("full-1", "full-2"):
+        east.settle(bucket=bucket)
 
 
 def test_a_damaged_batch_or_delta_is_replaced_by_streams(linked, rng):

@@ -118,7 +118,7 @@ void give_up(Pipeline& pipeline, Step& step, Error failure) {
   }
 }
 
-/// Shares of the bucket's window and of the node's.
+/// Shares of a budget of the bucket, and of one of the node.
 using Units = std::pair<Budget::Share, Budget::Share>;
 
 asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_ptr<Step> step, Piece piece,
@@ -154,10 +154,15 @@ asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost) {
 
 asio::awaitable<void> start_transfer(Pipeline& pipeline, const std::shared_ptr<Step>& step, Piece piece) {
   const std::uint64_t length = piece.range.length;
-  const std::int64_t cost = comes_as_delta(*step->wanted)
-                                ? kRequestCostBytes + static_cast<std::int64_t>(delta_memory_bytes(length))
-                                : transfer_cost(length);
-  Units units = co_await acquire_units(pipeline, cost);
+  Units units;
+  if (step->wanted->fed.bytes) {
+    // It came with its page, so it need not wait for the backlogs of other buckets.
+    units.second = co_await pipeline.resources.writes.acquire(1);
+  } else if (comes_as_delta(*step->wanted)) {
+    units = co_await acquire_units(pipeline, kRequestCostBytes + static_cast<std::int64_t>(delta_memory_bytes(length)));
+  } else {
+    units = co_await acquire_units(pipeline, transfer_cost(length));
+  }
   if (pipeline.aborted() || step->failure || step->body.hole) co_return;
   ++step->transfers;
   pipeline.spawn(transfer(pipeline.shared_from_this(), step, piece, std::move(units)));

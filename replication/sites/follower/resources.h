@@ -62,7 +62,7 @@ struct Resources {
   /// Changes and small bodies that are not committed yet. It also limits the page calls, to 16.
   Budget memory{16 * kPageReserveBytes};
   Budget window{kTransferWindowBytes};
-  Budget writes{64};  ///< Bodies of batches that are being written to the drives.
+  Budget writes{64};  ///< Bodies from pages and batches that are being written to the drives.
   Budget polls{8};    ///< Long polls. An active bucket that gets none is read again after the next summary.
   std::size_t commits = 0;
   std::size_t turn = 0;
