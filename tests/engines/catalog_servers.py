@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 import requests
 
-from engines import class_path, downloads, jars, jvm
+from engines import class_path, jars, jvm
 from engines.rest_catalog import REGION, RestCatalog
 from harness.firn import Firn
 from harness.server import FirnServer, free_port
@@ -50,7 +50,7 @@ class CatalogServer(abc.ABC):
 
     def start(self) -> None:
         """Returns when the server responds."""
-        command = [str(downloads.java(JAVA_VERSION)), "-Xmx512m", *self.jvm_flags, f"-Djava.io.tmpdir={self.folder}",
+        command = [str(jvm.java(JAVA_VERSION)), "-Xmx512m", *self.jvm_flags, f"-Djava.io.tmpdir={self.folder}",
                    *self.java_arguments()]
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,

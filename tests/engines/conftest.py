@@ -5,13 +5,14 @@ import uuid
 
 import pytest
 
-from engines import table_engines
+from engines import jvm, table_engines
 from engines.embedded_engines import ClickHouse, DuckDb
 from engines.flink_sql import FlinkSql
 from engines.keycloak_server import Keycloak
 from engines.rest_catalog import firn_catalog
 from engines.spark_sql import SparkSql
 from engines.trino_server import TrinoServer
+from harness.identities import make_user
 
 
 def running(engine_class, tmp_path_factory, *arguments):
@@ -24,6 +25,13 @@ def running(engine_class, tmp_path_factory, *arguments):
 def no_instance_metadata():
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def java_trusts_the_private_ca(private_ca, tmp_path_factory):
+    """With or without --production, because the engines also serve tests that always use the profile."""
+    with jvm.trusting(private_ca.file, tmp_path_factory.mktemp("java")):
         yield
 
 
@@ -85,11 +93,18 @@ def attach_engines(spark_sql, trino_server, duckdb):
 
 
 @pytest.fixture(scope="session")
-def own_catalog(server, s3):
-    """Firn's catalog for a new bucket."""
+def own_catalog(request, server, s3):
+    """Firn's catalog for a new bucket. Under the production profile, its key administers only the namespace `db`."""
     bucket = f"lake-{uuid.uuid4().hex[:8]}"
-    s3.create_bucket(Bucket=bucket)
-    return firn_catalog(server, bucket)
+    if not request.config.getoption("--production"):
+        s3.create_bucket(Bucket=bucket)
+        return firn_catalog(server, bucket)
+    site = request.getfixturevalue("production")
+    site.add_neighbour(site.make_bucket(bucket))
+    user = make_user(site.administrator)  # The site's own user loses its rights after each test.
+    site.grant("admin", f"{bucket}/db", user)
+    site.grant("write", f"s3://{bucket}/db/", user)
+    return firn_catalog(site.front_of(user), bucket)
 
 
 @pytest.fixture(scope="session")

@@ -1,5 +1,6 @@
 """DuckDB and ClickHouse, each in a child process with its own packages. The other tests keep their older DuckDB."""
 
+import os
 import pathlib
 import pickle
 import subprocess
@@ -23,6 +24,8 @@ class EmbeddedEngine:
         self.log_path = folder / f"{name}.log"
         environment = {"PYTHONPATH": str(downloads.python_packages(requirements)), "HOME": str(folder), "TZ": "UTC",
                        "AWS_EC2_METADATA_DISABLED": "true"}
+        if "SSL_CERT_FILE" in os.environ:  # ClickHouse finds the private CA there.
+            environment["SSL_CERT_FILE"] = os.environ["SSL_CERT_FILE"]
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(
                 [sys.executable, "-P", pathlib.Path(__file__).with_name("embedded_main.py"), name],
@@ -51,8 +54,11 @@ class DuckDb(EmbeddedEngine):
     def attach(self, catalog: RestCatalog) -> None:
         """The S3 secret has no scope, so all attached catalogs must have their files on the same server."""
         storage = catalog.storage
+        if storage.ca_file:
+            self.query(f"set ca_cert_file = '{storage.ca_file}'")
         self.query(f"create or replace secret (type s3, key_id '{storage.access_key}', secret '{storage.secret_key}', "
-                   f"region '{REGION}', endpoint '{storage.host}:{storage.port}', url_style 'path', use_ssl false)")
+                   f"region '{REGION}', endpoint '{storage.host}:{storage.port}', url_style 'path', "
+                   f"use_ssl {str(storage.scheme == 'https').lower()})")
         oauth = (f"client_id '{storage.access_key}', client_secret '{storage.secret_key}', "
                  f"oauth2_server_uri '{catalog.token_uri}'")
         anonymous = "authorization_type none, access_delegation_mode 'none'"

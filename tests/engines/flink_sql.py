@@ -5,6 +5,7 @@ import re
 import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Any
+from unittest import mock
 
 from engines import class_path, downloads, jvm
 from engines.rest_catalog import RestCatalog
@@ -43,7 +44,7 @@ class FlinkSql:
         from py4j import java_gateway
 
         paths = ":".join(map(str, [java_gateway.find_jar_path(), *class_path.resolve([*ARTIFACTS, *connectors])]))
-        command = [downloads.java(17), *jvm.SHORT_RUN_FLAGS, *JVM_FLAGS, f"-Djava.io.tmpdir={folder}", "-cp", paths,
+        command = [jvm.java(17), *jvm.SHORT_RUN_FLAGS, *JVM_FLAGS, f"-Djava.io.tmpdir={folder}", "-cp", paths,
                    "py4j.GatewayServer", "--die-on-broken-pipe", "--enable-auth", "0"]
         self.log_path = folder / "flink.log"
         with open(self.log_path, "wb") as log:
@@ -72,6 +73,13 @@ class FlinkSql:
 
     def query(self, sql: str) -> list[tuple[Any, ...]]:
         """Runs a statement to its end in batch mode."""
+        from py4j import java_gateway, protocol
+
+        # PySpark replaces this function for the whole process, with one that looks up errors in Spark's JVM.
+        with mock.patch.object(java_gateway, "get_return_value", protocol.get_return_value):
+            return self.execute(sql)
+
+    def execute(self, sql: str) -> list[tuple[Any, ...]]:
         result = self.batch.executeSql(sql)
         if not re.match(r"\s*(select|show)\b", sql):
             getattr(result, "await")()

@@ -34,7 +34,7 @@ class KafkaConnect:
         return path
 
     def java(self, name: str, *arguments: object) -> subprocess.Popen[bytes]:
-        command = [downloads.java(17), *jvm.SHORT_RUN_FLAGS, "-Xmx1g", f"-Djava.io.tmpdir={self.folder}",
+        command = [jvm.java(17), *jvm.SHORT_RUN_FLAGS, "-Xmx1g", f"-Djava.io.tmpdir={self.folder}",
                    "-cp", ":".join(map(str, class_path.resolve(KAFKA))), *arguments]
         with open(self.folder / f"{name}.log", "wb") as log:
             return subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=log, stderr=log,

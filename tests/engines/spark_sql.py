@@ -41,7 +41,8 @@ class SparkSql:
             "spark.driver.extraJavaOptions": " ".join([*jvm_flags, f"-Djava.io.tmpdir={folder}"]),
             "spark.sql.warehouse.dir": str(folder / "spark-warehouse"),
         } | dict(settings or {}))
-        environment = jvm.ENVIRONMENT | {"SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable}
+        environment = jvm.ENVIRONMENT | {"SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
+                                         "JAVA_HOME": jvm.java_home(17)}
         with mock.patch.dict(os.environ, environment):  # PySpark has no parameter for the JVM's environment.
             self.session = builder.getOrCreate()
         self.gateway = self.session.sparkContext._gateway

@@ -70,7 +70,7 @@ class TrinoServer:
         home = install()
         config = self.folder / "config.properties"
         config.write_text("".join(f"{name}={value}\n" for name, value in self.properties(home).items()))
-        command = [downloads.java(JAVA_VERSION), *JVM_FLAGS, *self.jvm_flags, f"-Djava.io.tmpdir={self.folder}",
+        command = [jvm.java(JAVA_VERSION), *JVM_FLAGS, *self.jvm_flags, f"-Djava.io.tmpdir={self.folder}",
                    f"-Dconfig={config}", "-cp", home / "lib" / "*", "io.trino.server.TrinoServer"]
         with open(self.log_path, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.folder,
