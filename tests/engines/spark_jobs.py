@@ -30,7 +30,8 @@ FORMATS = {
               "spark.databricks.delta.snapshotPartitions": "2"},  # Of 50 by default: a task each, for a log of ten entries.
 }
 S3A = {
-    "endpoint": ENDPOINT, "path.style.access": "true", "access.key": KEY, "secret.key": SECRET, "connection.ssl.enabled": "false",
+    "endpoint": ENDPOINT, "path.style.access": "true", "access.key": KEY, "secret.key": SECRET,
+    "connection.ssl.enabled": str(ENDPOINT.startswith("https:")).lower(),
     "endpoint.region": "us-east-1", "committer.name": "magic", "committer.magic.enabled": "true",
 }
 # Which committer writes Parquet: by renaming, as Hadoop always has, or by completing uploads.

@@ -48,7 +48,7 @@ def test_all_engines_read_what_pyiceberg_wrote(all_engines):
     table.check(all_engines)
 
 
-def test_trino_merges_replaces_renames_and_purges(all_engines, own_catalog, s3):
+def test_trino_merges_replaces_renames_and_purges(all_engines, own_catalog):
     trino, table = all_engines["trino"], create(all_engines, "trino")
     name = trino.name(table.name)
     trino.run(f"create view {{db}}.low as select id from {name} where id < 3")
@@ -70,6 +70,7 @@ def test_trino_merges_replaces_renames_and_purges(all_engines, own_catalog, s3):
     trino.run(f"alter table {name} rename to {{db}}.renamed")
     assert all_engines["pyiceberg"].read("renamed", ["id"]) == [(7,)]
     trino.run("drop table {db}.renamed")
+    s3 = own_catalog.storage.client()
     wait_for(lambda: s3.list_objects_v2(Bucket=own_catalog.warehouse, Prefix=prefix)["KeyCount"] == 0)
 
 

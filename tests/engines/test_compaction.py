@@ -90,8 +90,8 @@ class Lake:
 
 
 @pytest.fixture(scope="module")
-def firn_lake(server, own_catalog, four_engines):
-    return Lake("firn", four_engines, Maintenance(server, own_catalog.warehouse))
+def firn_lake(own_catalog, four_engines):
+    return Lake("firn", four_engines, Maintenance(own_catalog.storage, own_catalog.warehouse))
 
 
 def other_lake(server_class, server, attach_engines, tmp_path_factory):

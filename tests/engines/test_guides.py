@@ -1,15 +1,17 @@
 """The sections of the guides that need an engine. deploy/test_guides_tables.py runs the others."""
 
 import json
+import os
 
 import pytest
 
 from deploy.test_guides_tables import CONNECT_WITH_ENGINES, STREAM_WITH_ENGINES, count_rows, printed_keys
 from engines.embedded_engines import DuckDb
-from harness.example_stack import SPARK_CATALOG, parse_properties
+from engines.manual_settings import ManualSettings, statements
+from harness.example_stack import parse_properties
 from harness.firn import Firn
 from harness.guide import GUIDES, Guide, shows, steps_of
-from harness.manual import DOCS
+from harness.production import TRUST_VARIABLES
 from harness.table_admin import wait_for
 
 pytestmark = pytest.mark.engines
@@ -18,27 +20,30 @@ pytestmark = pytest.mark.engines
 CATALOG = "from_the_guide"
 
 
+@pytest.fixture
+def store(request, make_site):
+    """A server with the bucket `lake` and automatic maintenance. The reader has its root key."""
+    if not request.config.getoption("--production"):
+        server = request.getfixturevalue("default_server")
+        Firn(server).text("bucket", "create", "lake")
+        return server
+    site = make_site(environment={"FIRN_TABLE_MAINTENANCE": ""})
+    site.add_neighbour(site.make_bucket("lake"))
+    return site.administrator
+
+
 def open_sections(page, headings, server, folder):
-    Firn(server).text("bucket", "create", "lake")
     others = {step.heading for step in steps_of((GUIDES / f"{page}.md").read_text())} - set(headings)
-    return Guide(page, folder, server, elsewhere=others)
+    trust = {name: os.environ[name] for name in TRUST_VARIABLES}
+    return Guide(page, folder, server, elsewhere=others, environment=trust)
 
 
 def use_key(guide, key, secret):
     guide.replacements |= {"KEY:SECRET": f"{key}:{secret}", "'KEY'": f"'{key}'", "'SECRET'": f"'{secret}'"}
 
 
-def statements(sql):
-    return sql.split(";\n")[:-1]
-
-
-def settings_of(guide, engine):
-    steps = steps_of((DOCS / "tables" / "engines.md").read_text())
-    return guide.localized(next(step.text for step in steps if step.heading == engine))
-
-
-def insert_and_select(guide, engine, catalog):
-    insert, select = statements(guide.take("Configure the engine", "sql").replace("lake.", f"{catalog}."))
+def insert_and_select(guide, engine):
+    insert, select = statements(guide.take("Configure the engine", "sql").replace("lake.", f"{CATALOG}."))
     engine.query(insert)
     rows = "\n".join(f"{city} {degrees}" for city, degrees in engine.query(select))
     assert shows(guide.take("Configure the engine", "text"), rows), rows
@@ -46,39 +51,37 @@ def insert_and_select(guide, engine, catalog):
 
 
 @pytest.fixture
-def guide(default_server, tmp_path):
+def guide(store, tmp_path):
+    """Its attribute `settings` has the key that the reader has created."""
     headings = ["Create a key", "Try the key", *CONNECT_WITH_ENGINES]
-    with open_sections("connect-an-engine", headings, default_server, tmp_path) as opened:
-        use_key(opened, *printed_keys(opened.run("Create a key")))
-        opened.replacements["127.0.0.1:9000"] = f"{default_server.host}:{default_server.port}"
+    with open_sections("connect-an-engine", headings, store, tmp_path) as opened:
+        keys = printed_keys(opened.run("Create a key"))
+        use_key(opened, *keys)
+        opened.settings = ManualSettings(store, *keys, "lake", CATALOG)
         opened.run("Try the key")
         yield opened
 
 
 def test_connect_spark(guide, spark_sql):
-    for name, value in parse_properties(settings_of(guide, "Spark")).items():
-        if name.startswith(SPARK_CATALOG):
-            spark_sql.session.conf.set(name.replace("lake", CATALOG), value)
-    insert_and_select(guide, spark_sql, CATALOG)
+    guide.settings.connect_spark(spark_sql)
+    insert_and_select(guide, spark_sql)
 
 
 def test_connect_trino(guide, trino_server):
-    properties = parse_properties(settings_of(guide, "Trino"))
-    trino_server.add_catalog(CATALOG, properties.pop("connector.name"), properties)
-    insert_and_select(guide, trino_server, CATALOG)
+    guide.settings.connect_trino(trino_server)
+    insert_and_select(guide, trino_server)
 
 
 def test_connect_duckdb(guide, tmp_path, request):
     duckdb = DuckDb(tmp_path)
     request.addfinalizer(duckdb.stop)
-    for statement in statements(settings_of(guide, "DuckDB")):
-        duckdb.query(statement)
-    insert_and_select(guide, duckdb, "lake")
+    guide.settings.connect_by_sql(duckdb, "DuckDB")
+    insert_and_select(guide, duckdb)
 
 
-def test_stream_with_flink(default_server, flink_sql, tmp_path):
+def test_stream_with_flink(store, flink_sql, tmp_path):
     headings = ["Bound the history", "Start the stream", *STREAM_WITH_ENGINES]
-    with open_sections("stream-into-a-table", headings, default_server, tmp_path) as guide:
+    with open_sections("stream-into-a-table", headings, store, tmp_path) as guide:
         guide.run("Bound the history")
         guide.run("Start the stream", count=1)
         guide.take("Start the stream", "python")  # Flink takes this program's place.
@@ -92,7 +95,7 @@ def test_stream_with_flink(default_server, flink_sql, tmp_path):
 
         def has_two_commits():
             assert not ended.isDone(), flink_sql.log_tail()
-            return len(Firn(default_server).json("table", "snapshots", "lake/db.events")["snapshots"]) >= 2
+            return len(Firn(store).json("table", "snapshots", "lake/db.events")["snapshots"]) >= 2
 
         try:
             wait_for(has_two_commits, 900)

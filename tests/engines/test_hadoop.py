@@ -3,6 +3,7 @@ own tests here have s3a with version 1."""
 
 import pytest
 
+from engines import jvm
 from harness import programs
 
 pytestmark = pytest.mark.engines
@@ -19,11 +20,11 @@ def class_path():
 def hadoop(server, class_path, tmp_path):
     """Runs a command of `hadoop fs`; what it printed."""
     settings = {"fs.s3a.endpoint": server.endpoint, "fs.s3a.endpoint.region": "us-east-1", "fs.s3a.path.style.access": "true",
-                "fs.s3a.connection.ssl.enabled": "false", "fs.s3a.access.key": server.access_key,
+                "fs.s3a.connection.ssl.enabled": server.scheme == "https", "fs.s3a.access.key": server.access_key,
                 "fs.s3a.secret.key": server.secret_key, "fs.s3a.multipart.size": "5M", "hadoop.tmp.dir": tmp_path / "tmp"}
     properties = (f"<property><name>{name}</name><value>{value}</value></property>" for name, value in settings.items())
     (tmp_path / "core-site.xml").write_text(f"<configuration>{''.join(properties)}</configuration>")
-    program = ["java", "-cp", f"{tmp_path}:{class_path}", "org.apache.hadoop.fs.FsShell"]
+    program = [jvm.java(17), "-cp", f"{tmp_path}:{class_path}", "org.apache.hadoop.fs.FsShell"]
     return lambda *command: programs.run(server, [*program, *command], tmp_path)
 
 

@@ -7,10 +7,9 @@ import time
 
 import pytest
 
-from engines import downloads
+from engines import downloads, jvm
 from engines.leader_failure import kill_leader_during, non_voter
 from harness.programs import client_environment, find_program
-from harness.server import FirnServer
 from harness.table_admin import TableCli
 
 pytestmark = pytest.mark.engines
@@ -28,7 +27,7 @@ class Spark:
         with open(self.errors, "wb") as errors:
             self.process = subprocess.Popen([sys.executable, str(HERE / "spark_jobs.py"), format, jars], stdin=subprocess.PIPE,
                                             stdout=subprocess.PIPE, stderr=errors, text=True, cwd=folder,
-                                            env=client_environment(server, folder))
+                                            env=client_environment(server, folder, {"JAVA_HOME": jvm.java_home(17)}))
         self.finish(("ready",))
 
     def begin(self, job, bucket, endpoint=""):
@@ -65,54 +64,43 @@ def jars():
 
 
 @pytest.fixture(scope="module")
-def lake(request, tmp_path_factory):
-    """A server that the jobs share."""
-    server = FirnServer(tmp_path_factory.mktemp("lake"))
-    request.session.servers = [*getattr(request.session, "servers", []), server]
-    server.start()
-    yield server
-    assert server.stop() == 0, server.log_tail()
-    for drive in server.drives:
-        subprocess.run(["rm", "-rf", drive], check=True)
-
-
-@pytest.fixture(scope="module")
-def spark(lake, jars, tmp_path_factory):
+def spark(server, jars, tmp_path_factory):
     """With Iceberg's extensions."""
-    started = Spark(lake, "iceberg", jars, tmp_path_factory.mktemp("spark"))
+    started = Spark(server, "iceberg", jars, tmp_path_factory.mktemp("spark"))
     yield started
     started.end()
 
 
 @pytest.fixture(scope="module")
-def delta_spark(lake, jars, tmp_path_factory):
+def delta_spark(server, jars, tmp_path_factory):
     """With Delta's extensions."""
-    started = Spark(lake, "delta", jars, tmp_path_factory.mktemp("delta-spark"))
+    started = Spark(server, "delta", jars, tmp_path_factory.mktemp("delta-spark"))
     yield started
     started.end()
 
 
-def finds_what_it_wrote(lake, spark, job):
-    lake.client().create_bucket(Bucket=job)
-    assert len(spark.run(job, job)) >= 3
-    assert lake.client().list_multipart_uploads(Bucket=job).get("Uploads", []) == [], "uploads were left"
-    assert " error " not in lake.log_text(), lake.log_tail()
+def finds_what_it_wrote(server, spark, job, bucket):
+    errors = server.log_text().count(" error ")
+    assert len(spark.run(job, bucket)) >= 3
+    uploads = server.administrator.client().list_multipart_uploads(Bucket=bucket)
+    assert uploads.get("Uploads", []) == [], "uploads were left"
+    assert server.log_text().count(" error ") == errors, server.log_tail()
 
 
 @pytest.mark.parametrize("job", ["parquet-rename", "parquet-magic", "iceberg-s3fileio", "iceberg-s3a", "iceberg-rest-signed"])
-def test_a_job_finds_what_it_wrote(lake, spark, job):
-    finds_what_it_wrote(lake, spark, job)
+def test_a_job_finds_what_it_wrote(server, bucket, spark, job):
+    finds_what_it_wrote(server, spark, job, bucket)
 
 
-def test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted(lake, spark):
-    finds_what_it_wrote(lake, spark, "iceberg-rest")
-    before = spark.run("compacted-write", "iceberg-rest")
-    assert TableCli(lake).compact("iceberg-rest/db.small")["outcome"] == "changed"
-    assert spark.run("compacted-read", "iceberg-rest") == before
+def test_spark_uses_the_catalog_and_reads_a_table_that_firn_compacted(server, bucket, spark):
+    finds_what_it_wrote(server, spark, "iceberg-rest", bucket)
+    before = spark.run("compacted-write", bucket)
+    assert TableCli(server).compact(f"{bucket}/db.small")["outcome"] == "changed"
+    assert spark.run("compacted-read", bucket) == before
 
 
-def test_a_delta_table_holds_what_was_written(lake, delta_spark):
-    finds_what_it_wrote(lake, delta_spark, "delta-s3a")
+def test_a_delta_table_holds_what_was_written(server, bucket, delta_spark):
+    finds_what_it_wrote(server, delta_spark, "delta-s3a", bucket)
 
 
 @pytest.mark.parametrize("format", ["parquet", "iceberg", "delta"])
@@ -128,10 +116,11 @@ def test_rows_read_equal_rows_written_on_four_nodes_with_the_leader_killed(reque
     kill_leader_during(write_and_compare, cluster, job, "warehouse/")
 
 
-def test_a_table_survives_the_kill_of_its_server(lake, spark):
+def test_a_table_survives_the_kill_of_its_server(make_server, spark):
+    lake = make_server().start()
     s3 = lake.client(retries=5)
     s3.create_bucket(Bucket="survivor")
-    assert spark.run("survivor-make", "survivor") == [f"rows: {ROWS}"]
+    assert spark.run("survivor-make", "survivor", lake.endpoint) == [f"rows: {ROWS}"]
     lake.restart()
     assert spark.run("survivor-read", "survivor") == [f"rows: {ROWS}"]
 

@@ -48,7 +48,7 @@ def race(server, bucket):
 
     def forward(request):
         del request.headers["host"]  # The catalog would name the proxy as the S3 endpoint.
-        return forward_to(server.port)(request)
+        return forward_to(server.port, server.ca_file)(request)
 
     with contextlib.closing(CatalogProxy(forward)) as proxy:
         yield Race(server, bucket, proxy)

@@ -54,8 +54,8 @@ def start_upserts(flink_sql, tmp_path):
 
 
 @pytest.fixture
-def maintenance(server, own_catalog):
-    return Maintenance(server, own_catalog.warehouse)
+def maintenance(own_catalog):
+    return Maintenance(own_catalog.storage, own_catalog.warehouse)
 
 
 def test_flink_upserts_with_checkpoints(all_engines, maintenance, start_upserts, tmp_path):

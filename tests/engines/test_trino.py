@@ -43,7 +43,6 @@ def assert_rows(trino, table, expected, where="true"):
 
 def create_table(trino, connector, server, ids):
     """Creates a partitioned Parquet table with the rows of `ids`. Returns the catalog's name and the table's."""
-    server.client(retries=5).create_bucket(Bucket=BUCKET)
     catalog = trino.create_catalog(connector, server, BUCKET)
     trino.query(f"create schema {catalog}.db")
     properties = f"{PARTITIONING[connector]} = array['region']" + (", format = 'PARQUET'" * (connector == "hive"))
@@ -81,9 +80,21 @@ def data_files(s3):
     return {key for key in objects(s3, BUCKET, "") if "/region=" in key and "/.trino" not in key}
 
 
+@pytest.fixture
+def lake(request, make_server, make_site):
+    """A server with BUCKET, and its nodes. Under the production profile, its key may only write objects there."""
+    if not request.config.getoption("--production"):
+        server = make_server().start()
+        server.client(retries=5).create_bucket(Bucket=BUCKET)
+        return server, [server]
+    site = make_site()
+    site.grant("write", f"s3://{site.make_bucket(BUCKET, managed=False)}/")
+    return site.client_side, site.cluster.nodes
+
+
 @pytest.mark.parametrize("connector", CONNECTORS)
-def test_rows_read_equal_rows_written_on_one_machine(trino, make_server, connector):
-    server = make_server().start()
+def test_rows_read_equal_rows_written_and_survive_a_kill(trino, lake, connector):
+    server, nodes = lake
     s3 = server.client(retries=5)
     catalog, table = create_table(trino, connector, server, range(100_000))
     for first in (100_000, 101_000):
@@ -100,7 +111,8 @@ def test_rows_read_equal_rows_written_on_one_machine(trino, make_server, connect
     compact(trino, connector, catalog)
     assert 0 < len(data_files(s3)) < len(files)
 
-    server.restart()
+    for node in nodes:
+        node.restart()
     assert_rows(trino, table, rows)
     trino.query(f"drop table {table}")
     assert data_files(s3) == set()
@@ -111,6 +123,7 @@ def test_rows_read_equal_rows_written_on_one_machine(trino, make_server, connect
 @pytest.mark.parametrize("connector", CONNECTORS)
 def test_rows_read_equal_rows_written_on_four_nodes_with_the_leader_killed(trino, make_cluster, connector):
     cluster = make_cluster().start(180)
+    non_voter(cluster).client(retries=5).create_bucket(Bucket=BUCKET)
     catalog, table = create_table(trino, connector, non_voter(cluster), range(1000))
     rows = expected_rows(range(200_000))
 

@@ -69,7 +69,7 @@ def test_one_grant_gives_an_engine_its_namespace(engine_of, server, bucket):
 
 def test_an_engine_needs_no_s3_keys_and_stays_within_its_tables(engine_of, server, bucket, s3):
     engine = engine_of(make_user(server, table_rights(bucket, "m*") + table_rights(bucket, "shared", READ)))
-    catalog = pyiceberg_catalog(server, bucket)
+    catalog = pyiceberg_catalog(server.administrator, bucket)
     for name in ("shared", "secret"):
         catalog.create_table(f"db.{name}", schema=rows(1).schema).append(rows(10))
     engine.run("create table {db}.mine as select * from {db}.shared")

@@ -37,9 +37,12 @@ Response = tuple[int, Any] | tuple[int, Any, dict[str, str]] | None
 Handler = Callable[[Request], Response]
 
 
-def forward_to(port: int) -> Handler:
+def forward_to(port: int, ca_file: pathlib.Path | None = None) -> Handler:
     def forward(request: Request) -> Response:
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=300)
+        if ca_file:
+            context = ssl.create_default_context(cafile=ca_file)
+            connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=300, context=context)
         connection.request(request.method, request.target, request.body or None, request.headers)
         with connection.getresponse() as response:
             return response.status, response.read()
