@@ -13,23 +13,29 @@ void ReadBarriers::ask(Clock::time_point now) {
     asked_.push_back(std::move(waiting));
   }
   next_.clear();
-  asked_at_ = now;
+  if (in_flight_.size() == kInFlightMax) in_flight_.pop_front();  // Only a retry exceeds the limit.
+  in_flight_.push_back({request_, now});
   ask_(request_);
 }
 
-void ReadBarriers::add(Barrier reached) {
+/// Requires the lock.
+void ReadBarriers::ask_if_allowed(Clock::time_point now) {
+  if (asked_.empty()) in_flight_.clear();  // No reader needs them, so nothing would retry a lost one.
+  if (!next_.empty() && in_flight_.size() < in_flight_allowed_) ask(now);
+}
+
+void ReadBarriers::add(Barrier reached, Clock::time_point now) {
   std::unique_lock lock(mutex_);
   if (!closed_) {
     Result<> closed = closed_;
     lock.unlock();
     return reached(std::move(closed));
   }
-  const Clock::time_point now = Clock::now();
   next_.push_back({std::move(reached), now + patience_});
-  if (asked_.empty()) ask(now);
+  ask_if_allowed(now);
 }
 
-void ReadBarriers::answered(std::uint64_t request, std::uint64_t index) {
+void ReadBarriers::answered(std::uint64_t request, std::uint64_t index, Clock::time_point now) {
   std::vector<Waiting> reached;
   {
     const std::lock_guard lock(mutex_);
@@ -42,7 +48,12 @@ void ReadBarriers::answered(std::uint64_t request, std::uint64_t index) {
       }
       return true;
     });
-    if (asked_.empty() && !next_.empty()) ask(Clock::now());
+    for (; !in_flight_.empty() && in_flight_.front().request <= request; in_flight_.pop_front()) {
+      if (in_flight_.front().request != request) continue;
+      const std::int64_t spacings = (now - in_flight_.front().at) / kSpacing;
+      in_flight_allowed_ = static_cast<std::size_t>(std::clamp<std::int64_t>(spacings, 1, kInFlightMax));
+    }
+    ask_if_allowed(now);
   }
   for (Waiting& waiting : reached) waiting.reached({});
 }
@@ -73,8 +84,12 @@ void ReadBarriers::tick(Clock::time_point now) {
     for (auto waiting = answered_.begin(); waiting != answered_.end();) {
       waiting = take_late(waiting->second) ? answered_.erase(waiting) : std::next(waiting);
     }
-    if (!asked_.empty() && now - asked_at_ >= ask_again_) ask(now);
-    if (asked_.empty() && !next_.empty()) ask(now);
+    // While a reader is in `asked_`, the latest request is in flight.
+    if (!asked_.empty() && now - std::max(in_flight_.front().at, retried_at_) >= ask_again_) {
+      retried_at_ = now;
+      ask(now);
+    }
+    ask_if_allowed(now);
   }
   for (Waiting& waiting : late) waiting.reached(no_leader_error());
 }

@@ -114,6 +114,66 @@ TEST(ReadBarriers, AskAgainAndTakeTheAnswerToAnyLaterQuestion) {
   EXPECT_EQ(results, (std::vector<bool>{true, false}));
 }
 
+/// Has seen one response that took `latency`. Its readers are numbered in the order of their arrival.
+struct TimedBarriers {
+  explicit TimedBarriers(std::chrono::microseconds latency) {
+    barriers.add([](const Result<>&) {}, now - latency);
+    barriers.answered(1, 0, now);
+    asked.clear();
+  }
+  void add(int count) {
+    for (; count > 0; --count) {
+      barriers.add([this, number = ++readers](const Result<>&) { released.push_back(number); }, now);
+    }
+  }
+
+  ReadBarriers::Clock::time_point now = ReadBarriers::Clock::now();
+  std::vector<std::uint64_t> asked;
+  std::vector<int> released;
+  int readers = 0;
+  ReadBarriers barriers{[this](std::uint64_t request) { asked.push_back(request); }, 10s, 100ms};
+};
+
+TEST(ReadBarriers, KeepMoreRequestsInFlightOnALongerLink) {
+  for (const auto& [latency, in_flight] :
+       {std::pair{300us, 1U}, std::pair{1900us, 1U}, std::pair{4000us, 4U}, std::pair{80'000us, 32U}}) {
+    TimedBarriers link(latency);
+    link.add(100);
+    EXPECT_EQ(link.asked.size(), in_flight) << latency.count();
+  }
+}
+
+TEST(ReadBarriers, ReleaseNoReaderThatArrivedAfterTheAnsweredRequest) {
+  TimedBarriers link(3ms);
+  link.add(5);
+  ASSERT_EQ(link.asked, (std::vector<std::uint64_t>{2, 3, 4}));
+  link.now += 3ms;
+  link.barriers.answered(3, 0, link.now);  // The response to 2 is lost.
+  EXPECT_EQ(link.released, (std::vector<int>{1, 2}));
+  link.add(2);
+  EXPECT_EQ(link.asked, (std::vector<std::uint64_t>{2, 3, 4, 5, 6})) << "the response retires both requests";
+  link.barriers.answered(2, 0, link.now);
+  link.barriers.answered(4, 0, link.now);
+  EXPECT_EQ(link.released, (std::vector<int>{1, 2, 3}));
+  link.barriers.answered(5, 9, link.now);
+  EXPECT_EQ(link.released.size(), 3U) << "entry 9 is not applied";
+  link.barriers.applied(9);
+  EXPECT_EQ(link.released, (std::vector<int>{1, 2, 3, 4, 5}));
+}
+
+TEST(ReadBarriers, RetryByTheAgeOfTheOldestRequest) {
+  TimedBarriers link(10ms);
+  link.add(1);
+  link.now += 90ms;
+  link.add(1);
+  link.barriers.tick(link.now);
+  EXPECT_EQ(link.asked.size(), 2U);
+  link.barriers.tick(link.now + 10ms);
+  EXPECT_EQ(link.asked.size(), 3U);
+  link.barriers.tick(link.now + 60ms);
+  EXPECT_EQ(link.asked.size(), 3U) << "the retry gets its own time";
+}
+
 TEST(RaftLog, SaysWhyItCantBeOpened) {
   const TempDirectory directory;
   const LogSet::Drive drive{.index = DriveIndex{0}, .directory = directory.path()};
