@@ -197,6 +197,7 @@ firn_library(gateway
     s3/further_rights.h
     s3/request_buckets.cpp
     s3/request_buckets.h
+    s3/request_reads.h
     s3/table_files.cpp
   HEADERS
     include/firn/gateway/admin.h

@@ -16,6 +16,7 @@ firn_library(metadata_client
     src/wire.cpp
     src/catch_up.cpp
     src/dialect.cpp
+    src/request_client.cpp
   HEADERS
     include/firn/metadata/backup_times.h
     include/firn/metadata/catalog.h
@@ -59,6 +60,7 @@ firn_library(metadata_client
     include/firn/metadata/watch.h
     include/firn/metadata/wire.h
     include/firn/metadata/catch_up.h
+    include/firn/metadata/request_client.h
   DEPS base hash
   LINKS xxHash::headers
   PRIVATE_DIRS features

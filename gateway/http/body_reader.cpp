@@ -16,6 +16,8 @@ namespace firn::gateway {
 namespace {
 
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
+/// A table commit has 1 to 2 KiB. The connection's buffer may grow to twice this for a head alone.
+constexpr std::uint64_t kBufferedBodyBytesMax = limits::kHeadBytesMax / 2;
 
 Result<std::uint64_t> decoded_length(const Fields& headers) {
   const std::string_view text = header(headers, "x-amz-decoded-content-length");
@@ -41,7 +43,8 @@ std::vector<std::string> announced_names(std::string_view list) {
 
 }  // namespace
 
-BodyReader::BodyReader(Connection& connection, const MessageHead& head) : connection_(connection) {
+BodyReader::BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival)
+    : connection_(connection), on_arrival_(std::move(on_arrival)) {
   if (head.chunked()) framing_ = BodyFraming::chunked();
   if (head.content_length()) framing_ = BodyFraming::with_length(*head.content_length());
   length_bytes_ = head.content_length();
@@ -83,6 +86,22 @@ Error BodyReader::ended_early() const {
                                : client_error(Errc::incomplete_body, "The request body terminated unexpectedly");
 }
 
+boost::asio::awaitable<void> BodyReader::buffer_if_small() {
+  if (continue_wanted_ || framing_.is_chunked() || framing_.payload_left() > kBufferedBodyBytesMax) co_return;
+  InputBuffer& input = connection_.input();
+  while (!failure_ && input.size() < framing_.payload_left()) {
+    const ReadInto room{to_buffer(input.room()), {}};
+    IoResult result = connection_.try_read_body(room);
+    if (result.would_block()) result = co_await connection_.read_body(room);
+    if (result.moved()) {
+      input.commit(result.bytes);
+      on_arrival_();
+    } else {
+      failure_ = ended_early();
+    }
+  }
+}
+
 Task<> BodyReader::await_first_bytes() {
   if (failure_) co_return *failure_;
   InputBuffer& input = connection_.input();
@@ -93,6 +112,7 @@ Task<> BodyReader::await_first_bytes() {
     if (result.would_block()) result = co_await connection_.read_body(room);
     if (!result.moved()) co_return fail(ended_early());
     input.commit(result.bytes);
+    on_arrival_();
   }
   awaits_memory_since_ = connection_.clock().steady_now();
   co_return Unit{};
@@ -133,6 +153,7 @@ Task<std::size_t> BodyReader::fill(MutableBytes into) {
       result = co_await connection_.read_body(room);
     }
     if (!result.moved()) co_return ended_early();
+    on_arrival_();
     const std::size_t of_direct = std::min(result.bytes, direct.size());
     connection_.input().commit(result.bytes - of_direct);
     CO_TRY(show_payload(direct.first(of_direct)));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,8 +20,11 @@ namespace firn::gateway {
 /// the socket directly into the handler's memory. Only read-ahead bytes are copied, once.
 class BodyReader final : public RequestBody {
  public:
-  /// The body as HTTP frames it.
-  BodyReader(Connection& connection, const MessageHead& head);
+  /// The body as HTTP frames it. `on_arrival` is called whenever a read takes bytes from the connection.
+  BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival);
+  /// Waits until a small body of a known length is in the connection's buffer, unless the client expects 100 Continue.
+  /// Call before the first read, which reports a failure.
+  boost::asio::awaitable<void> buffer_if_small();
   /// Sets the payload mode from the signature. Call before the first read. Fails if the headers contradict it.
   Result<> begin_payload(const Authenticated& authenticated, const Fields& headers);
 
@@ -55,6 +59,7 @@ class BodyReader final : public RequestBody {
   Error ended_early() const;
 
   Connection& connection_;
+  const std::function<void()> on_arrival_;
   BodyFraming framing_;
   std::optional<AwsChunkedDecoder> aws_chunked_;
   std::optional<std::uint64_t> length_bytes_;

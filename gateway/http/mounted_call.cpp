@@ -154,9 +154,9 @@ Result<> reserve_for_parsing(std::string_view body, DocumentMemory::Share& memor
   return Unit{};
 }
 
-const RequestAccess& access_of(const ServiceRequest& request) {
+RequestAccess& access_of(const ServiceRequest& request) {
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-static-cast-downcast): MountedCall::respond sets it.
-  return *static_cast<const RequestAccess*>(request.access);
+  return *static_cast<RequestAccess*>(request.access);
 }
 
 }  // namespace
@@ -190,16 +190,24 @@ Result<Authenticated> authenticate_by_header(const CredentialSource& credentials
   return authenticated;
 }
 
+metadata::RequestClient& metadata_of(const ServiceRequest& request) { return access_of(request).buckets().client(); }
+
 Task<metadata::Bucket> find_authorized_bucket(objects::Store& store, const ServiceRequest& request,
                                               const ServiceRoute& route) {
   const auto* const decided = access_of(request).buckets().loaded(route.bucket);
   if (decided == nullptr) co_return Errc::no_such_bucket;
   if (!decided->found) co_return decided->found.error();
-  CO_TRY_LET(metadata::Bucket bucket, co_await store.find_bucket(route.bucket));
-  if (bucket.id != decided->found->id) co_return Errc::no_such_bucket;
-  // The decision came before the body, which a client can delay.
+  metadata::RequestClient& client = metadata_of(request);
+  metadata::Bucket bucket = *decided->found;
+  // The decision came before the end of the body, which a client can delay.
+  if (client.expirations() != decided->expirations) {
+    metadata::ReadToken token;
+    CO_TRY_LET(bucket, co_await store.find_bucket(route.bucket, &token));
+    client.add(token);
+    if (bucket.id != decided->found->id) co_return Errc::no_such_bucket;
+  }
   if (!request.body.empty() || request.header("transfer-encoding") != nullptr) {
-    CO_TRY(co_await check_no_new_system_tables(store, bucket.id, decided->access));
+    CO_TRY(co_await check_no_new_system_tables(store, bucket.id, decided->access, client.token()));
   }
   co_return bucket;
 }
@@ -227,7 +235,7 @@ Task<> MountedCall::authenticate() {
   }
   Result<CallerCredential> caller = co_await check_credentials();
   if (access.credentials().missed()) {
-    CO_TRY(co_await access.credentials().load());
+    CO_TRY(co_await load_credentials());
     caller = co_await check_credentials();
   }
   if (!caller) co_return caller.error();
@@ -238,6 +246,18 @@ Task<> MountedCall::authenticate() {
   }
   assign_identity(parts_.request.identity, signer_->access_key, signer_->principal);
   access.credentials().set_caller(std::move(caller));
+  co_return Unit{};
+}
+
+/// The directory's barrier is the one that the request's other reads share.
+Task<> MountedCall::load_credentials() {
+  RequestAccess& access = *parts_.request.access;
+  if (route_ && !route_->bucket.empty()) {
+    co_await access.buckets().load(route_->bucket);
+  } else {
+    access.credentials().note_barrier(co_await access.buckets().client().barrier());
+  }
+  CO_TRY(co_await access.credentials().load());
   co_return Unit{};
 }
 
@@ -293,7 +313,7 @@ Task<> MountedCall::sign_in_with_web_token(std::string token) {
   CO_TRY_LET(identity::PrincipalPtr principal, snapshot->resolve(session));
   // The token has no key with which S3 requests could be signed remotely, so it gets temporary credentials.
   if (request_.method == "POST") {
-    const auto issued = co_await access.security().directory->issue(session);
+    const auto issued = co_await access.security().directory->issue_after_barrier(session);
     access.credentials().set_caller(issued ? as_caller(*issued, principal) : Result<CallerCredential>(issued.error()));
   }
   assign_identity(parts_.request.identity, "oidc:" + web.provider.id + ':' + web.subject, std::move(principal));

@@ -50,6 +50,7 @@ class MountedCall {
   Task<Reply> respond();
 
  private:
+  Task<> load_credentials();
   Task<CallerCredential> check_credentials();
   Result<CallerCredential> check_s3_header();
   Task<CallerCredential> check_sigv4(CatalogSignature::Api api);

@@ -232,7 +232,7 @@ Result<> Session::begin_request() {
   input.consume(scanner_.head_bytes());
   if (!parsed) return parsed;
   operation_ = kUnrouted;
-  body_.emplace(connection_, head_);
+  body_.emplace(connection_, head_, [this] { access_.buckets().expire_token(); });
   request_.method = head_.method();
   request_.headers = &head_.fields();
   request_.body = &*body_;
@@ -265,6 +265,10 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   }
   mount_ = mount;
   if (!begun) co_return failure_reply(begun.error());
+  // A document that arrives before the request's barrier needs no second one.
+  if (request_.method == Verb::post && request_.store != nullptr && request_.store->metadata().needs_barrier()) {
+    co_await body_->buffer_if_small();
+  }
   if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Every request gets this reply during startup, so it is not logged.
   if (!serving) co_return co_await reply_while_starting();
@@ -275,8 +279,9 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
     const Operation& unverified = routed();
     if (unverified.scope != Scope::service) {
       // This lookup is also the barrier after which the directory has every acknowledged revocation.
-      auto bucket = co_await request_.store->find_bucket(request_.bucket, &access_.buckets().read_token());
-      access_.buckets().note(request_.bucket, std::move(bucket));
+      metadata::ReadToken& token = access_.buckets().read_token();
+      auto bucket = co_await request_.store->find_bucket(request_.bucket, &token);
+      access_.buckets().note(request_.bucket, std::move(bucket), token);
     }
     auto operation = admit(unverified);
     if (access_.credentials().missed()) {

@@ -17,6 +17,7 @@
 #include "s3/minio/extensions.h"
 #include "s3/operations.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 #include "s3/upload_id.h"
 
 namespace firn::gateway {
@@ -54,7 +55,7 @@ Task<> load_upload_keys(const Request& request, const Need& need) {
   const auto id = upload_id(request);
   const auto bucket = bucket_id(request);
   if (!id || !bucket) co_return Unit{};
-  const auto upload = co_await request.store->find_upload(*bucket, request.key, *id);
+  const auto upload = co_await metadata_of(request).find_upload(*bucket, request.key, *id);
   if (upload.code() == Errc::no_such_upload) co_return Unit{};
   if (!upload) co_return upload.error();
   for (const std::string_view acl : {"", "private", "bucket-owner-full-control"}) {
@@ -95,7 +96,7 @@ Result<> check_policy_owner(const Request& request, const BucketAccess& bucket) 
 Task<> check_initiator(const Request& request) {
   CO_TRY_LET(const Uuid id, upload_id(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  const auto upload = co_await request.store->find_upload(bucket, request.key, id);
+  const auto upload = co_await metadata_of(request).find_upload(bucket, request.key, id);
   if (upload.code() == Errc::no_such_upload) co_return Unit{};
   if (!upload) co_return upload.error();
   const identity::Principal* const caller = request.identity.principal.get();
@@ -160,7 +161,7 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     if (is_final) co_return bucket->found.error();
   }
   if (found != nullptr && found->access != metadata::BucketAccess::writable && changes_replicated_state(operation)) {
-    CO_TRY(co_await metadata::check_writable(request.store->metadata(), *found));
+    CO_TRY(co_await metadata::check_writable(metadata_of(request), *found));
   }
   const auto start = std::chrono::steady_clock::now();
   Result<Reply> reply = co_await operation.handle(request);

@@ -15,6 +15,7 @@
 #include "s3/minio/dialect.h"
 #include "s3/owner.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/s3_errors.h"
 #include "s3/xml_writer.h"
 
@@ -85,17 +86,17 @@ const Setting& setting_of(std::string_view subresource) {
 Task<std::optional<metadata::Entry>> find_stored(const Request& request, const Setting& setting) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   if (setting.parse == nullptr) co_return std::optional<metadata::Entry>();
-  co_return co_await read_setting(*request.store, bucket, setting.subresource);
+  co_return co_await read_setting(*request.store, bucket, setting.subresource, token_of(request));
 }
 
 }  // namespace
 
 bool is_stored_setting(std::string_view subresource) { return setting_of(subresource).parse != nullptr; }
 
-Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket,
-                                                  std::string_view subresource) {
+Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource,
+                                                  metadata::ReadToken token) {
   return store.metadata().read(
-      metadata::GetEntry{.scope = bucket, .kind = std::string(kSettingKind), .key = std::string(subresource)});
+      metadata::GetEntry{.scope = bucket, .kind = std::string(kSettingKind), .key = std::string(subresource)}, token);
 }
 
 Task<> write_setting(objects::Store& store, BucketId bucket, std::string_view subresource, std::string value,

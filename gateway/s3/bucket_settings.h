@@ -20,7 +20,8 @@ bool is_stored_setting(std::string_view subresource);
 using metadata::kSettingKind;
 
 /// The stored entry, if the bucket has that setting. Errc::no_such_bucket.
-Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource);
+Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource,
+                                                  metadata::ReadToken token = {});
 
 /// Replaces the setting. An empty `value` removes it. Errc::feature_level_required, and revision_mismatch if the entry
 /// does not have the `expected` revision.

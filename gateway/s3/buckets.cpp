@@ -25,6 +25,7 @@
 #include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
+#include "s3/request_reads.h"
 #include "s3/system_tables/journal_handlers.h"
 #include "s3/tagging.h"
 #include "s3/xml_reader.h"
@@ -124,7 +125,7 @@ Task<InitialAccess> read_initial_access(const Request& request) {
     access.ownership = parse_ownership(name);
     if (!access.ownership) co_return invalid_argument("Invalid x-amz-object-ownership header", kOwnershipHeader, name);
   }
-  CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(request.store->metadata()));
+  CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(metadata_of(request)));
   access.has_minio_dialect = dialect == metadata::BucketDialect::minio;
   if (!has_acl_headers(request) || (access.has_minio_dialect && !access.ownership)) co_return access;
   const Resource bucket{.bucket = request.bucket};

@@ -23,6 +23,7 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/stored_parts.h"
 #include "s3/upload_checksum.h"
 #include "s3/upload_id.h"
@@ -130,7 +131,7 @@ Task<> check_quota_of_parts(const Request& request, const metadata::CompleteUplo
   std::uint64_t size_bytes = 0;
   for (std::uint32_t marker = 0;;) {
     const auto page =
-        co_await request.store->list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts);
+        co_await metadata_of(request).list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts);
     if (page.code() == Errc::no_such_upload) co_return Unit{};  // Completed or aborted meanwhile: apply knows which.
     if (!page) co_return page.error();
     for (const metadata::Part& part : page->parts) {
@@ -175,7 +176,7 @@ Task<> check_initiated_time(const Request& request, BucketId bucket, Uuid id) {
   if (!request.has_header(kHeader)) co_return Unit{};
   const auto time = parse_date(request.header(kHeader));
   if (!time) co_return invalid_argument("The initiated time is not a date.", kHeader, request.header(kHeader));
-  const auto upload = co_await request.store->find_upload(bucket, request.key, id);
+  const auto upload = co_await metadata_of(request).find_upload(bucket, request.key, id);
   if (upload.code() == Errc::no_such_upload) co_return Unit{};
   if (!upload) co_return upload.error();
   if (to_whole_seconds(upload->initiated_ms) == to_whole_seconds(*time)) co_return Unit{};
@@ -217,14 +218,14 @@ Task<Reply> complete_multipart_upload(Request& request) {
   CO_TRY_LET(complete.parts, parse_parts(request, document.text));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   complete.bucket = bucket;
-  const auto upload = co_await request.store->find_upload(bucket, request.key, complete.upload);
+  const auto upload = co_await metadata_of(request).find_upload(bucket, request.key, complete.upload);
   if (!upload && upload.code() != Errc::no_such_upload) co_return upload.error();
   if (upload) {
     CO_TRY(check_key_of_completion(request, *upload));
     CO_TRY(check_upload(request, *upload, complete));
     if (has_quota(request)) CO_TRY(co_await check_quota_of_parts(request, complete));
     CO_TRY(co_await check_object_checksum(request, *upload, std::move(whole), complete));
-    const auto stored = co_await check_parts_are_stored(*request.store, *upload, complete);
+    const auto stored = co_await check_parts_are_stored(request, *upload, complete);
     if (!stored) co_return co_await part_failure(request, complete, stored.error());
   }
   const auto completed = co_await request.store->complete_upload(complete);

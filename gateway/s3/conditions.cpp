@@ -8,6 +8,7 @@
 #include "firn/base/time_formats.h"
 #include "firn/objects/store.h"
 #include "s3/error_elements.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 
@@ -128,7 +129,7 @@ Result<> reject_conditions(const Request& request) {
 Task<> check_current_object(const Request& request, BucketId bucket) {
   const ReadConditions conditions = read_conditions(request);
   if (conditions.empty()) co_return Unit{};
-  const auto found = co_await request.store->find(bucket, request.key);
+  const auto found = co_await find_version(request, bucket, request.key);
   if (found.code() == Errc::no_such_key && !conditions.if_match) co_return Unit{};
   if (!found) co_return found.error();
   co_return check_found_object(request, found->object);

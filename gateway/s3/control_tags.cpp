@@ -47,8 +47,8 @@ struct CurrentTags {
   metadata::Revision revision = metadata::kAbsent;
 };
 
-Task<CurrentTags> current_tags(objects::Store& store, BucketId bucket) {
-  CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kTagsSetting));
+Task<CurrentTags> current_tags(objects::Store& store, BucketId bucket, metadata::ReadToken token = {}) {
+  CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kTagsSetting, token));
   CurrentTags current;
   if (!entry) co_return current;
   current.revision = entry->revision;
@@ -106,7 +106,7 @@ Task<ServiceResponse> ControlTagsService::handle(const ServiceRequest& request, 
   CO_TRY_LET(const auto bucket, co_await find_authorized_bucket(store_, request, route));
   if (!added) co_return added.error();
   if (request.method == "GET") {
-    CO_TRY_LET(const CurrentTags current, co_await current_tags(store_, bucket.id));
+    CO_TRY_LET(const CurrentTags current, co_await current_tags(store_, bucket.id, metadata_of(request).token()));
     XmlWriter xml("ListTagsForResourceResult", kNamespace);
     write_tag_list(xml, "Tags", current.tags);
     co_return xml_response(200, std::move(xml));

@@ -16,6 +16,7 @@
 #include "s3/minio/dialect.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
@@ -45,7 +46,7 @@ Task<> check_self_copy(const Request& request, const SourceName& source, const o
                        !copy.source.customer_key.empty() || (!copy.keep_tags && has_minio_dialect(request));
   if (!onto_itself || changes) co_return Unit{};
   if (const auto bucket = bucket_id(request)) {
-    CO_TRY_LET(const auto by_default, co_await objects::default_encryption(*request.store, *bucket));
+    CO_TRY_LET(const auto by_default, co_await objects::default_encryption(*request.store, *bucket, token_of(request)));
     if (by_default.is_on()) co_return Unit{};
   }
   co_return client_error(
@@ -80,7 +81,7 @@ Result<objects::CopyRequest> parse_copy(const Request& request) {
 /// A source that does not exist is left for the copy to report.
 Task<> check_quota_of_copy(const Request& request, const objects::CopyRequest& copy) {
   const objects::CopySource& source = copy.source;
-  const auto found = co_await request.store->find_version(source.bucket, source.key, source.version, false);
+  const auto found = co_await find_version(request, source.bucket, source.key, source.version);
   if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return Unit{};
   if (!found) co_return found.error();
   metadata::Attributes attributes = copy.keep_attributes ? found->object.attributes : copy.attributes;
@@ -101,7 +102,7 @@ Task<Reply> copy_object(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   if (has_lock(copy.attributes)) CO_TRY(co_await require_object_lock(request, bucket));
   CO_TRY(co_await set_owner_and_acl(request, copy.attributes));
-  const auto source_bucket = co_await request.store->find_bucket(source.bucket);
+  const auto source_bucket = co_await find_source_bucket(request, source);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
   copy.bucket = bucket;
   CopiedVersion from;

@@ -12,6 +12,7 @@
 #include "s3/minio/dialect.h"
 #include "s3/operation.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 
@@ -76,19 +77,21 @@ Result<SourceName> copy_source_of(const Request& request) {
   return source;
 }
 
+Task<metadata::Bucket> find_source_bucket(const Request& request, const SourceName& source) {
+  const KnownBucket* const bucket = co_await request.access->buckets().load(source.bucket);
+  co_return bucket->found;
+}
+
 objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,
                                    CopiedVersion& copied) {
-  const auto check = [&request, bucket, source, conditions = copy_source_conditions(request),
+  const auto check = [&request, source, conditions = copy_source_conditions(request),
                       &copied](const metadata::Object& object) -> Result<> {
-    // The name may have gone to another owner's bucket since the decision.
-    const auto* const decided = request.access->buckets().loaded(source.bucket);
-    if (decided == nullptr || !decided->found || decided->found->id != bucket) return Errc::no_such_bucket;
     TRY(authorize_source(request, source.bucket, source.key, object));
     TRY(authorize_copied_tags(request, source, object));
     copied = {.version = object.version, .size_bytes = object.size_bytes};
     return check_conditions(conditions, object);
   };
-  return {.bucket = bucket, .key = source.key, .check = check, .version = source.version};
+  return {.bucket = bucket, .key = source.key, .check = check, .version = source.version, .token = token_of(request)};
 }
 
 void add_source_version(Reply& reply, const SourceName& source, const CopiedVersion& copied) {

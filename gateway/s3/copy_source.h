@@ -33,6 +33,9 @@ boost::asio::awaitable<void> load_source_bucket(const Request& request);
 /// The request's copy source. `run_operation` checks its expected owner and the right to read it.
 Result<SourceName> copy_source_of(const Request& request);
 
+/// The bucket on whose settings the right to the source is decided.
+Task<metadata::Bucket> find_source_bucket(const Request& request, const SourceName& source);
+
 /// The source for the Store, with the request's conditions and rights on it. `request` and `copied` must outlive the
 /// copy.
 objects::CopySource checked_source(const Request& request, BucketId bucket, const SourceName& source,

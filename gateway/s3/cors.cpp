@@ -7,6 +7,7 @@
 #include "s3/error_elements.h"
 #include "s3/minio/dialect.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 
@@ -38,10 +39,10 @@ Task<FoundRules> find_rules(const Request& request) {
   FoundRules rules{.value = std::string(request.default_cors), .like_minio = has_minio_dialect(request)};
   if (bucket != nullptr && bucket->found.code() != Errc::no_such_bucket) {
     if (!bucket->found) co_return bucket->found.error();
-    CO_TRY_LET(auto own, co_await read_setting(*request.store, bucket->found->id, kCorsSetting));
+    CO_TRY_LET(auto own, co_await read_setting(*request.store, bucket->found->id, kCorsSetting, token_of(request)));
     if (own) co_return FoundRules{.value = std::move(own->value)};
   } else {
-    CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(request.store->metadata()));
+    CO_TRY_LET(const auto dialect, co_await metadata::default_dialect(metadata_of(request)));
     rules.like_minio = dialect == metadata::BucketDialect::minio;
   }
   if (rules.like_minio && rules.value.empty()) rules.value = minio_rules(request);

@@ -10,6 +10,7 @@
 #include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/owner.h"
+#include "s3/request_reads.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -67,7 +68,7 @@ Task<Reply> create_multipart_upload(Request& request) {
   CO_TRY(co_await set_owner_and_acl(request, upload.attributes));
   if (has_quota(request)) CO_TRY(co_await check_metadata_quota(request, bytes_of(upload.attributes)));
   CO_TRY(co_await check_current_object(request, bucket));  // minio-go sends the conditions of a PUT here.
-  CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket, std::move(upload)));
+  CO_TRY_LET(const auto created, co_await request.store->create_upload(bucket, std::move(upload), token_of(request)));
 
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.element("Bucket", request.bucket);

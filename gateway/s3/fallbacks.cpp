@@ -10,6 +10,7 @@
 #include "s3/minio/dialect.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {
@@ -55,7 +56,7 @@ Task<> reveal_if_missing(const Request& request, Error denial) {
   const TextPairs prefix = absence_keys(request.key);
   const Resource listed{.bucket = request.bucket, .context = &prefix};
   if (!request.access->check_policies("s3:ListBucket", listed)) co_return denial;
-  const auto found = co_await request.store->find(*bucket, request.key);
+  const auto found = co_await find_version(request, *bucket, request.key);
   if (found.code() != Errc::no_such_key) co_return denial;
   CO_TRY(co_await authorize_absence(request, request.bucket, request.key));
   if (request.access->last_decision().dialect == policy::Dialect::minio) co_return denial;

@@ -9,6 +9,7 @@
 #include "s3/list_token.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
+#include "s3/request_reads.h"
 #include "s3/xml_writer.h"
 
 namespace firn::gateway {
@@ -70,7 +71,8 @@ Task<bool> is_listed(const Request& request, const metadata::Bucket& bucket) {
   if (principal->subject == identity::Subject::server_root) co_return true;
   // The owner of a replica is not known before its first sync.
   if (bucket.access == metadata::BucketAccess::unavailable) co_return false;
-  const auto owner = co_await read_owner(*request.store, bucket.id);
+  CO_TRY_LET(const metadata::ReadToken token, co_await metadata_of(request).token_for(bucket.id));
+  const auto owner = co_await read_owner(*request.store, bucket.id, token);
   if (owner.code() == Errc::no_such_bucket) co_return false;
   if (!owner) co_return owner.error();
   co_return *owner == principal->account;
@@ -83,6 +85,9 @@ Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQ
   const std::size_t count = query.page + 1;
   while (wanted.size() < count) {
     CO_TRY_LET(auto buckets, co_await request.store->list_buckets(after, query.prefix, count));
+    metadata::ReadToken first_group;  // The listing has passed its barrier.
+    first_group.add({});
+    metadata_of(request).add(first_group);
     const bool last_page = buckets.size() < count;
     if (!buckets.empty()) after = buckets.back().name;
     for (auto& bucket : buckets) {
@@ -90,6 +95,11 @@ Task<std::vector<metadata::Bucket>> find_buckets(Request& request, const BucketQ
       if (!in_region || wanted.size() == count) continue;
       CO_TRY_LET(bool listed, co_await is_listed(request, bucket));
       if (listed && query.only_usable) {
+        // Saves a lookup of the bucket, with its barrier. That of a replica also checks that it is complete.
+        RequestBuckets& known = request.access->buckets();
+        if (bucket.access == metadata::BucketAccess::writable && known.loaded(bucket.name) == nullptr) {
+          known.note(bucket.name, bucket, {});
+        }
         CO_TRY_LET(listed, co_await may_use(request, bucket.name));
       }
       if (listed) wanted.push_back(std::move(bucket));

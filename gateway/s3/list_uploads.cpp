@@ -13,6 +13,7 @@
 #include "s3/object_headers.h"
 #include "s3/owner.h"
 #include "s3/ranges.h"
+#include "s3/request_reads.h"
 #include "s3/upload_id.h"
 #include "s3/xml_writer.h"
 
@@ -82,7 +83,7 @@ Task<Reply> list_multipart_uploads(Request& request) {
   const auto id_marker = query.upload_id_marker;
   metadata::UploadPage page;
   if (parameters.max_keys > 0) {
-    CO_TRY_LET(page, co_await request.store->list_uploads(std::move(query)));
+    CO_TRY_LET(page, co_await metadata_of(request).list_uploads(std::move(query)));
   }
   CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
@@ -121,7 +122,7 @@ Task<Reply> list_parts(Request& request) {
     marker = static_cast<std::uint32_t>(*number);
   }
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto page, co_await request.store->list_parts(bucket, request.key, id, marker, max_parts));
+  CO_TRY_LET(const auto page, co_await metadata_of(request).list_parts(bucket, request.key, id, marker, max_parts));
   CO_TRY_LET(const auto owners, co_await ListedOwners::load(request));
 
   XmlWriter xml("ListPartsResult");

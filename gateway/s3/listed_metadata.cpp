@@ -10,6 +10,7 @@
 #include "s3/authorization.h"
 #include "s3/object_headers.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 #include "s3/xml_writer.h"
 
@@ -76,7 +77,7 @@ Task<std::string> listed_metadata(const Request& request, const metadata::ListEn
                                   std::optional<metadata::VersionId> version) {
   std::string xml;
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  const auto found = co_await request.store->find_version(bucket, entry.key, version, false);
+  const auto found = co_await find_version(request, bucket, entry.key, version);
   // The object was deleted after the page was read.
   if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return xml;
   if (!found) co_return found.error();

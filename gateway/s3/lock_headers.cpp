@@ -11,6 +11,7 @@
 #include "s3/authorization.h"
 #include "s3/error_elements.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 #include "s3/version_documents.h"
 
 namespace firn::gateway {
@@ -56,7 +57,7 @@ Result<> read_lock_headers(const Request& request, metadata::Attributes& attribu
 }
 
 Task<> require_object_lock(const Request& request, BucketId bucket) {
-  metadata::Client& client = request.store->metadata();
+  metadata::Client& client = metadata_of(request);
   CO_TRY_LET(const metadata::Versioning versioning, co_await metadata::read_versioning(client, bucket));
   if (versioning.object_lock) co_return Unit{};
   const metadata::GetFeatureLevel query;

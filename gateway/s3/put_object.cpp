@@ -14,6 +14,7 @@
 #include "s3/object_headers.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {
@@ -37,11 +38,11 @@ Task<> limit_to_new_marker(Request& request, objects::PutRequest& put) {
                     .acl = put.attributes.acl};
   // While versioning is suspended, it would replace a null version that lies below a delete marker.
   const metadata::VersionId null_version;
-  const auto null = co_await request.store->find_version(put.bucket, request.key, null_version, false);
+  const auto null = co_await find_version(request, put.bucket, request.key, null_version);
   if (null.code() == Errc::no_such_key || null.code() == Errc::no_such_version) co_return Unit{};
   if (!null) co_return null.error();
   if (null->object.delete_marker) co_return Unit{};
-  const auto current = co_await request.store->find(put.bucket, request.key);
+  const auto current = co_await find_version(request, put.bucket, request.key);
   if (current.code() == Errc::no_such_key) co_return Errc::access_denied;
   if (!current) co_return current.error();
   co_return Unit{};
@@ -59,6 +60,7 @@ Task<objects::PutRequest> prepare_put(const Request& request) {
   if (has_lock(put.attributes)) CO_TRY(co_await require_object_lock(request, put.bucket));
   CO_TRY(co_await set_owner_and_acl(request, put.attributes));
   if (has_quota(request)) CO_TRY(co_await check_metadata_quota(request, bytes_of(put.attributes)));
+  put.token = token_of(request);
   co_return put;
 }
 

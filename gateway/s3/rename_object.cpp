@@ -10,6 +10,7 @@
 #include "s3/lock_headers.h"
 #include "s3/object_headers.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {
@@ -19,7 +20,7 @@ namespace {
 /// Apply cannot compare dates, so they are compared here, and the object is pinned by its ETag. The rename is rejected
 /// if the object changes before it is applied.
 Task<std::string> check_dates(Request& request, BucketId bucket, std::string key, ReadConditions conditions) {
-  CO_TRY_LET(const auto found, co_await request.store->find(bucket, key));
+  CO_TRY_LET(const auto found, co_await find_version(request, bucket, key));
   CO_TRY(authorize_source(request, request.bucket, key, found.object));
   auto held = check_conditions(conditions, found.object);
   if (held.code() == Errc::not_modified) co_return error(Errc::precondition_failed, "If-Modified-Since");
@@ -38,7 +39,7 @@ bool is_list_or_weak(std::optional<std::string_view> tags) {
 
 /// The object keeps its tags and its ACL, so the caller must be allowed to give them to the new key.
 Task<> authorize_carried(const Request& request, BucketId bucket, std::string_view key) {
-  const auto found = co_await request.store->find_version(bucket, key, std::nullopt, false);
+  const auto found = co_await find_version(request, bucket, key);
   if (found.code() == Errc::no_such_key) co_return Unit{};
   if (!found) co_return found.error();
   const metadata::Attributes& attributes = found->object.attributes;
@@ -67,7 +68,7 @@ Task<metadata::Committed> rename_with_attributes(const Request& request, metadat
 /// A source that does not exist is left for the rename to report.
 Task<> check_quota_of_rename(const Request& request, const metadata::RenameObject& rename) {
   if (!has_quota(request) || rename.key.size() <= rename.source_key.size()) co_return Unit{};
-  const auto found = co_await request.store->find_version(rename.bucket, rename.source_key, std::nullopt, false);
+  const auto found = co_await find_version(request, rename.bucket, rename.source_key);
   if (found.code() == Errc::no_such_key) co_return Unit{};
   if (!found) co_return found.error();
   co_return co_await check_metadata_quota(request, bytes_of(found->object.attributes));

@@ -11,6 +11,7 @@
 #include "s3/access/access_settings.h"
 #include "s3/need_decision.h"
 #include "s3/operation.h"
+#include "s3/request_reads.h"
 #include "s3/system_tables/protection.h"
 
 namespace firn::gateway {
@@ -243,7 +244,7 @@ Task<> RequestAccess::load_table(const identity::TableScope& scope) {
   if (!bucket->found && bucket->found.code() != Errc::no_such_bucket) co_return bucket->found.error();
   table_ = VendedTable{identity::Target::Table::dropped};
   if (!bucket->found) co_return Unit{};
-  const auto found = co_await find_scope_table(request_.store->metadata(), bucket->found->id, scope);
+  const auto found = co_await find_scope_table(metadata_of(request_), bucket->found->id, scope);
   table_ = found.value_or(VendedTable());
   if (!found) co_return found.error();
   co_return Unit{};
@@ -259,7 +260,7 @@ bool RequestAccess::may_read_by_table(const Need& need) const {
 
 Task<TextPairs> RequestAccess::find_table_keys(const Need& need, BucketId bucket) {
   CO_TRY_LET(const auto table,
-             co_await find_committing_table(request_.store->metadata(), bucket, std::string(need.resource.name)));
+             co_await find_committing_table(metadata_of(request_), bucket, std::string(need.resource.name)));
   if (!table) co_return TextPairs();
   const std::string name = resource_name(*table);
   const Need on_table{policy::kReadTableData, {.bucket = need.resource.bucket, .name = name}};
@@ -362,7 +363,7 @@ Task<> RequestAccess::decide(Need need) {
       rechecks_.push_back({std::string(need.action), std::string(on.bucket), std::string(on.name), need.version,
                            need.minio_action, table_keys});
     }
-    found = co_await request_.store->find_version(bucket->found->id, on.name, need.version, false);
+    found = co_await find_version(request_, bucket->found->id, on.name, need.version);
     if (found) {
       need.resource.object = &found->object;
       CO_TRY_LET(result, evaluate(need));
@@ -371,8 +372,8 @@ Task<> RequestAccess::decide(Need need) {
     }
   }
   if (const Decider decider = table_deny_decider(need); decider && has_bucket && result.decision.allowed) {
-    CO_TRY_LET(const auto denial, co_await find_table_deny(request_.store->metadata(), bucket->found->id, decider,
-                                                           need.action, need.resource));
+    CO_TRY_LET(const auto denial,
+               co_await find_table_deny(metadata_of(request_), bucket->found->id, decider, need.action, need.resource));
     result.decision = denial.value_or(result.decision);
   }
   if (result.decision.allowed && asks_external(need)) CO_TRY(co_await ask_external(need));

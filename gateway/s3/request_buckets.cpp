@@ -21,11 +21,17 @@ void set_settings(KnownBucket& bucket, objects::BucketSettingsPtr settings) {
 
 }  // namespace
 
-KnownBucket& RequestBuckets::note(std::string_view name, Result<metadata::Bucket> found) {
+metadata::RequestClient& RequestBuckets::client() {
+  return client_ ? *client_ : client_.emplace(request_.store->metadata());
+}
+
+KnownBucket& RequestBuckets::note(std::string_view name, Result<metadata::Bucket> found, metadata::ReadToken token) {
   KnownBucket& bucket = std::exchange(has_first_bucket_, true) ? other_buckets_[std::string(name)] : first_bucket_;
   bucket.name.assign(name);
   bucket.access = nullptr;
   bucket.failure.reset();
+  client().add(token);
+  bucket.expirations = client().expirations();
   if (found || found.code() == Errc::no_such_bucket || found.code() == Errc::replica_not_ready) {
     credentials_.note_barrier(Unit{});
   } else {
@@ -55,7 +61,7 @@ const KnownBucket* RequestBuckets::loaded(std::string_view name) const {
 const KnownBucket* RequestBuckets::known(std::string_view name) {
   KnownBucket* const bucket = find_noted(name);
   if (bucket == nullptr || is_loaded(*bucket)) return bucket;
-  objects::BucketSettingsPtr cached = request_.store->settings().cached(bucket->found->id, read_token_);
+  objects::BucketSettingsPtr cached = request_.store->settings().cached(bucket->found->id, client().token());
   if (!cached) return nullptr;
   set_settings(*bucket, std::move(cached));
   return bucket;
@@ -64,11 +70,13 @@ const KnownBucket* RequestBuckets::known(std::string_view name) {
 boost::asio::awaitable<const KnownBucket*> RequestBuckets::load(std::string_view name) {
   KnownBucket* bucket = find_noted(name);
   if (bucket == nullptr) {
-    Result<metadata::Bucket> found = co_await request_.store->find_bucket(name);
-    bucket = &note(name, std::move(found));
+    metadata::ReadToken other_token;
+    metadata::ReadToken& token = has_first_bucket_ ? other_token : read_token_;
+    Result<metadata::Bucket> found = co_await request_.store->find_bucket(name, &token);
+    bucket = &note(name, std::move(found), token);
   }
   if (is_loaded(*bucket)) co_return bucket;
-  auto settings = co_await request_.store->settings().read(bucket->found->id, read_token_);
+  auto settings = co_await request_.store->settings().read(bucket->found->id, client().token());
   if (settings) {
     set_settings(*bucket, *std::move(settings));
   } else if (settings.code() == Errc::no_such_bucket) {
@@ -81,6 +89,7 @@ boost::asio::awaitable<const KnownBucket*> RequestBuckets::load(std::string_view
 
 void RequestBuckets::clear() {
   read_token_ = {};
+  client_.reset();
   has_first_bucket_ = false;
   first_bucket_.settings.reset();
   other_buckets_.clear();

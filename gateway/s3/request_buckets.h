@@ -8,6 +8,7 @@
 
 #include "auth/request_credentials.h"
 #include "firn/gateway/bucket_access.h"
+#include "firn/metadata/request_client.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
@@ -19,6 +20,7 @@ struct KnownBucket {
   objects::BucketSettingsPtr settings = {};
   const BucketAccess* access = nullptr;  ///< Null if the bucket does not exist.
   std::optional<Error> failure = {};     ///< The bucket or its settings cannot be read, so nothing is allowed on it.
+  std::uint64_t expirations = 0;         ///< Those of the request's client at the lookup.
 };
 
 /// The buckets that one request names, so that all its decisions use the same settings.
@@ -29,10 +31,17 @@ class RequestBuckets {
       : request_(request), credentials_(credentials) {}
 
   void clear();
-  /// The token from the read barrier of the request's bucket lookup.
+  /// The token from the read barrier of the request's first bucket lookup. It does not expire, so after a body it
+  /// serves only for the headers of the response.
   metadata::ReadToken& read_token() { return read_token_; }
-  /// Records the result of `find_bucket`, which is also the directory's barrier.
-  KnownBucket& note(std::string_view name, Result<metadata::Bucket> found);
+  /// For the request's reads. The request must have a store.
+  metadata::RequestClient& client();
+  /// Call it when bytes of the body arrive: a client can delay them, so later reads need a new barrier.
+  void expire_token() {
+    if (client_) client_->expire();
+  }
+  /// Records the result of `find_bucket`, which is also the directory's barrier, and the token that it has filled.
+  KnownBucket& note(std::string_view name, Result<metadata::Bucket> found, metadata::ReadToken token);
   /// Null unless the bucket has been noted and its settings are loaded or cached.
   const KnownBucket* known(std::string_view name);
   /// Looks the bucket and its settings up, once for each request.
@@ -46,6 +55,7 @@ class RequestBuckets {
   const Request& request_;
   RequestCredentials& credentials_;
   metadata::ReadToken read_token_;
+  std::optional<metadata::RequestClient> client_;
   KnownBucket first_bucket_;  // Most requests name one bucket, which then needs no allocation.
   bool has_first_bucket_ = false;
   std::map<std::string, KnownBucket, std::less<>> other_buckets_;

@@ -6,6 +6,7 @@
 #include "s3/cause.h"
 #include "s3/handlers.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/version_documents.h"
 #include "s3/version_ids.h"
 
@@ -18,7 +19,7 @@ Task<Reply> restore_object(Request& request) {
   CO_TRY_LET(const Document document, co_await read_document(request, kVersionDocumentBytesMax));
   CO_TRY_LET(restore.days, parse_restore_request(document.text));
   CO_TRY_LET(restore.bucket, bucket_id(request));
-  const auto queued = co_await request.store->metadata().execute(std::move(restore));
+  const auto queued = co_await metadata_of(request).execute(std::move(restore));
   if (queued.code() == Errc::method_not_allowed) co_return marker_not_allowed(request);
   if (!queued) co_return queued.error();
   co_return Reply{.status = *queued ? 202U : 200U};

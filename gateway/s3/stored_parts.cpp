@@ -5,6 +5,7 @@
 
 #include "firn/base/clock.h"
 #include "firn/base/try.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
@@ -34,17 +35,18 @@ Task<> check_part_is_stored(objects::Store& store, const metadata::Part& part) {
 
 }  // namespace
 
-Task<> check_parts_are_stored(objects::Store& store, const metadata::Upload& upload,
+Task<> check_parts_are_stored(const Request& request, const metadata::Upload& upload,
                               const metadata::CompleteUpload& complete) {
   constexpr std::uint32_t kPageParts = 1000;
   if (upload.initiated_ms > kProcessStartedMs) co_return Unit{};
   for (std::uint32_t marker = 0;;) {
-    const auto page = co_await store.list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts);
+    const auto page =
+        co_await metadata_of(request).list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts);
     if (page.code() == Errc::no_such_upload) co_return Unit{};  // Completed or aborted meanwhile: apply knows which.
     if (!page) co_return page.error();
     for (const metadata::Part& part : page->parts) {
       if (!std::ranges::binary_search(complete.parts, part.number, {}, &metadata::CompletedPart::number)) continue;
-      CO_TRY(co_await check_part_is_stored(store, part));
+      CO_TRY(co_await check_part_is_stored(*request.store, part));
     }
     if (!page->truncated) co_return Unit{};
     marker = page->next_part_number_marker;

@@ -9,6 +9,7 @@
 #include "firn/hash/checksum.h"
 #include "firn/metadata/checksum.h"
 #include "firn/objects/store.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
@@ -26,8 +27,8 @@ Task<StoredParts> stored_parts(const Request& request, const CompleteUpload& com
   constexpr std::uint32_t kPageParts = 1000;
   StoredParts parts;
   for (std::uint32_t marker = 0;;) {
-    CO_TRY_LET(const auto page,
-               co_await request.store->list_parts(complete.bucket, complete.key, complete.upload, marker, kPageParts));
+    CO_TRY_LET(const auto page, co_await metadata_of(request).list_parts(complete.bucket, complete.key, complete.upload,
+                                                                         marker, kPageParts));
     for (const metadata::Part& part : page.parts) parts[part.number] = {part.size_bytes, !part.checksum.value.empty()};
     if (!page.truncated) co_return parts;
     marker = page.next_part_number_marker;

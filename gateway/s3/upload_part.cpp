@@ -16,6 +16,7 @@
 #include "s3/owner.h"
 #include "s3/ranges.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/upload_id.h"
 #include "s3/xml_writer.h"
 
@@ -53,7 +54,7 @@ void write_part_checksum(XmlWriter& xml, const metadata::Part& part) {
 /// A source or a range that does not exist is left for the copy to report.
 Task<> check_quota_of_part(const Request& request, const objects::PartCopyRequest& copy) {
   const objects::CopySource& source = copy.source;
-  const auto found = co_await request.store->find_version(source.bucket, source.key, source.version, false);
+  const auto found = co_await find_version(request, source.bucket, source.key, source.version);
   if (found.code() == Errc::no_such_key || found.code() == Errc::no_such_version) co_return Unit{};
   if (!found) co_return found.error();
   const ByteRange whole{0, found->object.size_bytes};
@@ -71,7 +72,7 @@ Task<Reply> upload_part(Request& request) {
   CO_TRY_LET(std::string customer_key, customer_key_of(request));
   CO_TRY_LET(auto integrity, stated_integrity(request, ChecksumAlgorithm::none));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
+  CO_TRY_LET(auto upload, co_await metadata_of(request).find_upload(bucket, request.key, id));
   CO_TRY(check_algorithm(upload, integrity));
   CO_TRY(check_encryption(request, upload));
   CO_TRY(co_await check_current_object(request, bucket));
@@ -105,12 +106,12 @@ Task<Reply> upload_part_copy(Request& request) {
   CO_TRY_LET(std::string customer_key, customer_key_of(request));
   CO_TRY_LET(std::string source_key, source_customer_key_of(request));
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(auto upload, co_await request.store->find_upload(bucket, request.key, id));
+  CO_TRY_LET(auto upload, co_await metadata_of(request).find_upload(bucket, request.key, id));
   CO_TRY(check_encryption(request, upload));
   CO_TRY(co_await check_current_object(request, bucket));
   const bool upload_has_algorithm = upload.checksum_asked;
   const metadata::Encryption encryption = upload.attributes.encryption;
-  const auto source_bucket = co_await request.store->find_bucket(source.bucket);
+  const auto source_bucket = co_await find_source_bucket(request, source);
   if (!source_bucket) co_return co_await copy_failure(request, source_bucket.error(), std::move(source));
 
   objects::PartCopyRequest copy{.bucket = bucket, .key = request.key, .upload = std::move(upload), .number = number};

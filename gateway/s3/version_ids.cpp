@@ -13,6 +13,7 @@
 #include "s3/error_elements.h"
 #include "s3/minio/dialect.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
@@ -45,7 +46,7 @@ Task<metadata::VersionId> change_authorized_record(const Request& request, metad
     CO_TRY_LET(const metadata::Object object, co_await find_asked_version(request, change.bucket, change.version));
     const metadata::ChangeCheckedVersion checked{
         .bucket = change.bucket, .change = change, .order = object.order, .changed = object.changed};
-    auto changed = co_await request.store->metadata().execute(checked);
+    auto changed = co_await metadata_of(request).execute(checked);
     if (changed.code() != Errc::source_changed) co_return changed;
   }
   co_return Errc::slow_down;
@@ -69,7 +70,7 @@ Result<AskedVersion> parse_asked_version(std::string_view text) {
 }
 
 Task<metadata::Object> find_asked_version(const Request& request, BucketId bucket, AskedVersion version) {
-  CO_TRY_LET(auto found, co_await request.store->find_version(bucket, request.key, version, false));
+  CO_TRY_LET(auto found, co_await find_version(request, bucket, request.key, version));
   CO_TRY(authorize_object(request, found.object));
   if (found.object.delete_marker) co_return marker_not_allowed(request);
   co_return std::move(found.object);
@@ -85,7 +86,7 @@ Task<Reply> change_asked_version(const Request& request, metadata::ChangeVersion
   if (request.access->depends_on_object(request.bucket, request.key)) {
     changed = co_await change_authorized_record(request, std::move(change));
   } else {
-    changed = co_await request.store->metadata().execute(std::move(change));
+    changed = co_await metadata_of(request).execute(std::move(change));
   }
   if (changed.code() == Errc::method_not_allowed) co_return marker_not_allowed(request);
   if (!changed) co_return changed.error();

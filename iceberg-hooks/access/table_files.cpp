@@ -38,7 +38,7 @@ Error malformed(const Error& failure, std::string_view path) {
 
 Task<std::string> read_avro_file(const FileReading& job, std::string_view path) {
   CO_TRY_LET(const std::string_view key, key_of(job, path));
-  auto bytes = co_await read_object(job.store, job.bucket.id, std::string(key), kAvroFileBytesMax);
+  auto bytes = co_await read_object(job.store, job.bucket.id, std::string(key), kAvroFileBytesMax, job.token);
   if (bytes.code() == Errc::no_such_key) co_return unusable(path, "does not exist");
   if (bytes.code() == Errc::entity_too_large) co_return unusable(path, "is larger than 128 MiB");
   if (bytes.code() == Errc::invalid_request) co_return unusable(path, "is encrypted with a customer key (SSE-C)");

@@ -7,6 +7,7 @@
 
 #include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
+#include "firn/metadata/request_client.h"
 
 namespace firn::iceberg {
 namespace {
@@ -26,6 +27,18 @@ Result<> check_part(std::string_view part) {
 Task<> Caller::may(KeyUse use) const {
   if (!authorize) co_return Unit{};
   co_return co_await authorize(use);
+}
+
+metadata::Client& Caller::client_or(metadata::Client& plain) const {
+  return request_client != nullptr ? *request_client : plain;
+}
+
+metadata::ReadToken Caller::token() const {
+  return request_client != nullptr ? request_client->token() : metadata::ReadToken();
+}
+
+void Caller::expire_token() const {
+  if (request_client != nullptr) request_client->expire();
 }
 
 std::string display_name(const metadata::NamespaceName& levels) { return fmt::to_string(fmt::join(levels, ".")); }

@@ -64,6 +64,7 @@ struct Catalog::State {
         documents(runtime, store, cache_bytes) {}
 
   Planner planner(const Caller& caller) { return {runtime, store, documents, caller, clock}; }
+  metadata::Client& client(const Caller& caller) { return caller.client_or(store.metadata()); }
 
   template <class Request>
   Task<std::vector<Loaded>> change(const Caller& caller, std::span<const Request> requests) {
@@ -123,6 +124,7 @@ struct Catalog::State {
         CO_TRY_LET(const metadata::Table row, co_await planning.find(each.kind, each.name));
         CO_TRY_LET(const bool changed, co_await limit_handler(caller.warehouse.id, row.id));
         has_changed |= changed;
+        caller.expire_token();
       }
       if (!has_changed) co_return committed;
     }
@@ -162,9 +164,10 @@ const Clock& Catalog::clock() const { return state_->clock; }
 ScanLog& Catalog::scans() { return state_->scans; }
 
 boost::asio::awaitable<void> Catalog::observe(const Caller& caller, const Loaded& table, const Sighting& sighting) {
-  metadata::Client& client = state_->store.metadata();
-  const bool yields = co_await record_sighting(client, caller, table, sighting, clock().now_unix_ms());
-  if (yields) co_await yield_to_change(client, caller, table, clock(), state_->stopping);
+  const bool yields = co_await record_sighting(state_->client(caller), caller, table, sighting, clock().now_unix_ms());
+  if (!yields) co_return;
+  co_await yield_to_change(state_->store.metadata(), caller, table, clock(), state_->stopping);
+  caller.expire_token();
 }
 
 void Catalog::begin_stop() { state_->stopping = true; }
@@ -185,7 +188,7 @@ Task<Loaded> Catalog::load(const Caller& caller, TableKind kind, const TableName
 
 Task<Loaded> Catalog::load(const Caller& caller, metadata::TableId id) {
   const metadata::GetTableById query{caller.warehouse.id, id};
-  CO_TRY_LET(metadata::Table row, co_await state_->store.metadata().read(query));
+  CO_TRY_LET(metadata::Table row, co_await state_->client(caller).read(query));
   if (row.state != metadata::TableState::live) co_return missing(row.kind, row.name);
   co_return co_await state_->load(caller, std::move(row));
 }
@@ -208,6 +211,7 @@ Task<Loaded> Catalog::register_table(const Caller& caller, const TableRegistrati
   CO_TRY_LET(Loaded loaded, co_await state_->change_one(caller, registration));
   // The table is registered either way. The job `table-pins` retries and logs a failure.
   if (loaded.document->table) (void)co_await state_->pins.pin_registered(caller.warehouse.id, loaded.id);
+  caller.expire_token();
   co_return loaded;
 }
 
@@ -228,12 +232,14 @@ Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vecto
   for (std::size_t i = 0; i < commits.size() && !caller.is_own_job(); ++i) {
     const auto sighting = sighting_of_commit(commits[i]);
     if (!sighting) continue;
-    // The commit has happened, so a failure from here on only leaves the writer behind the job.
+    // The commit has happened, so a failure from here on only leaves the writer behind the job. This node has
+    // applied it, and with it all earlier changes of the group, so the reads need no new barrier.
     co_await observe(caller, committed[i], *sighting);
     if (sighting->kind == Sighting::Kind::other_commit) continue;
     const auto offered = co_await offer_handover(state_->store.metadata(), caller.warehouse.id, committed[i].id,
-                                                 sighting->kind == Sighting::Kind::change);
+                                                 sighting->kind == Sighting::Kind::change, caller.token());
     if (!offered || !*offered) continue;
+    caller.expire_token();
     auto latest = co_await load(caller, commits[i].kind, commits[i].name);
     if (latest && latest->id == committed[i].id) committed[i] = *std::move(latest);
   }
@@ -242,13 +248,13 @@ Task<std::vector<Loaded>> Catalog::commit(const Caller& caller, const std::vecto
 
 Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& source, const TableName& target) {
   if (kind == TableKind::table)
-    CO_TRY(co_await metadata::remember_name(state_->store.metadata(), caller.warehouse.id, source));
+    CO_TRY(co_await metadata::remember_name(state_->client(caller), caller.warehouse.id, source));
   const metadata::RenameTable command{caller.warehouse.id, kind, source, target, remembered(caller)};
-  auto change = co_await state_->store.metadata().execute(command);
+  auto change = co_await state_->client(caller).execute(command);
   if (change.code() == Errc::no_such_namespace) co_return missing(target.levels);
   if (change.code() == Errc::already_exists) {
     const metadata::GetTable query{.bucket = caller.warehouse.id, .name = target};
-    const auto other = co_await state_->store.metadata().read(query);
+    const auto other = co_await state_->client(caller).read(query);
     co_return client_error(Errc::already_exists,
                            fmt::format("Cannot rename {} to {}. {} already exists", display_name(source),
                                        display_name(target), kind_name(other ? other->kind : kind)));
@@ -260,7 +266,7 @@ Task<> Catalog::rename(const Caller& caller, TableKind kind, const TableName& so
   if (const auto row = co_await find(caller, kind, target)) {
     metadata::QueueTables check{metadata::group_scope(metadata::group_of(row->bucket))};
     check.tables.push_back(metadata::table_key(row->bucket, row->id));
-    (void)co_await state_->store.metadata().execute(std::move(check));
+    (void)co_await state_->client(caller).execute(std::move(check));
   }
   co_return Unit{};
 }
@@ -280,13 +286,13 @@ Task<> Catalog::drop(const Caller& caller, TableKind kind, const TableName& name
       command.purge = !shared && loaded.document->is_enabled("gc.enabled", true);
     }
     if (kind == TableKind::table) {
-      CO_TRY(co_await metadata::remember_name(state_->store.metadata(), caller.warehouse.id, name));
-      CO_TRY(co_await metadata::remember_location(state_->store.metadata(), row.bucket,
-                                                  row.pointer.location.value_or("")));
+      CO_TRY(co_await metadata::remember_name(state_->client(caller), caller.warehouse.id, name));
+      CO_TRY(
+          co_await metadata::remember_location(state_->client(caller), row.bucket, row.pointer.location.value_or("")));
       if (state_->drop_handler) CO_TRY(co_await state_->drop_handler(row, command.purge));
-      if (command.purge) CO_TRY(co_await store_purge_cause(state_->store.metadata(), row, caller.cause));
+      if (command.purge) CO_TRY(co_await store_purge_cause(state_->client(caller), row, caller.cause));
     }
-    const auto revision = applied(co_await state_->store.metadata().execute(std::move(command)));
+    const auto revision = applied(co_await state_->client(caller).execute(std::move(command)));
     if (revision) co_return Unit{};
     if (revision.code() != Errc::revision_mismatch) co_return naming(revision.error(), name);
     CO_TRY(co_await pause_after_lost_swap(retry));

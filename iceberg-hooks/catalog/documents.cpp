@@ -35,8 +35,9 @@ Result<SharedDocument> Documents::share(Document document) const {
   });
 }
 
-Task<SharedDocument> Documents::read(BucketId bucket, metadata::TableKind kind, std::string_view key) {
-  CO_TRY_LET(const std::string file, co_await read_object(store_, bucket, std::string(key), kMetadataBytesMax));
+Task<SharedDocument> Documents::read(BucketId bucket, metadata::TableKind kind, std::string_view key,
+                                     metadata::ReadToken token) {
+  CO_TRY_LET(const std::string file, co_await read_object(store_, bucket, std::string(key), kMetadataBytesMax, token));
   const auto parse = [&]() -> Result<SharedDocument> {
     if (kind == metadata::TableKind::view) {
       TRY_LET(ViewMetadata view, ViewMetadata::parse(file));
@@ -49,7 +50,8 @@ Task<SharedDocument> Documents::read(BucketId bucket, metadata::TableKind kind, 
   co_return co_await offload<SharedDocument>(runtime_, compressed ? kMetadataBytesMax : file.size(), parse);
 }
 
-Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const metadata::Table& row) {
+Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const metadata::Table& row,
+                                        metadata::ReadToken token) {
   if (SharedDocument cached = find(row)) co_return cached;
   CO_TRY_LET(const auto turn, co_await reads_.take(to_string(row.id)));
   if (SharedDocument cached = find(row)) co_return cached;
@@ -57,7 +59,7 @@ Task<SharedDocument> Documents::current(const metadata::Bucket& warehouse, const
   const std::string& location = row.pointer.metadata_location;
   const auto key = key_in(warehouse.name, location);
   if (!key) co_return client_error(Errc::corrupt, fmt::format("The metadata file {} is in another bucket", location));
-  auto document = co_await read(warehouse.id, row.kind, *key);
+  auto document = co_await read(warehouse.id, row.kind, *key, token);
   if (document.code() == Errc::no_such_key) {
     co_return client_error(Errc::no_such_key, fmt::format("The metadata file does not exist: {}", location));
   }

@@ -28,9 +28,10 @@ class Documents {
   Result<SharedDocument> share(ViewMetadata view) const;
 
   /// Reads and parses a file, past the cache. Errc::no_such_key, invalid_argument.
-  Task<SharedDocument> read(BucketId bucket, metadata::TableKind kind, std::string_view key);
+  Task<SharedDocument> read(BucketId bucket, metadata::TableKind kind, std::string_view key, metadata::ReadToken token);
   /// The document that `row` points to. Errc::no_such_key, corrupt.
-  Task<SharedDocument> current(const metadata::Bucket& warehouse, const metadata::Table& row);
+  Task<SharedDocument> current(const metadata::Bucket& warehouse, const metadata::Table& row,
+                               metadata::ReadToken token);
   /// The same if it is cached, and otherwise null.
   SharedDocument find(const metadata::Table& row);
   /// The file of that document, if it is cached and this process wrote it.

@@ -73,6 +73,8 @@ Task<bool> may_give_away(const Caller& caller, const std::string& prefix) {
   co_return !is_shared.value_or(true);
 }
 
+metadata::Client& LocationRights::client() const { return caller_.client_or(store_.metadata()); }
+
 Task<bool> LocationRights::check_new(const Claim& claim) {
   const Result<bool> chosen = co_await check_chosen(caller_, claim.prefix);
   if (is_final(chosen)) co_return chosen;
@@ -128,10 +130,10 @@ Task<> LocationRights::release() {
 Task<std::optional<std::string>> LocationRights::open_redemption(const Claim& claim) {
   for (int number = 0; number < kRedemptionsMax; ++number) {
     const metadata::GetOutcome redemption{caller_.warehouse.id, redemption_key(claim, number)};
-    CO_TRY_LET(const auto request, co_await store_.metadata().read(redemption));
+    CO_TRY_LET(const auto request, co_await client().read(redemption));
     if (!request) co_return std::optional(redemption_key(claim, number));
     const metadata::GetOutcome its_release{caller_.warehouse.id, release_key(claim.prefix, *request)};
-    CO_TRY_LET(const auto released, co_await store_.metadata().read(its_release));
+    CO_TRY_LET(const auto released, co_await client().read(its_release));
     if (!released) break;
   }
   co_return std::optional<std::string>();
@@ -140,7 +142,7 @@ Task<std::optional<std::string>> LocationRights::open_redemption(const Claim& cl
 // An empty folder "TABLE-UUID" in the namespace's location. Trino chooses such a folder itself.
 Task<bool> LocationRights::is_new(const Claim& claim) {
   const std::string& warehouse = caller_.warehouse.name;
-  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, claim.name.levels));
+  CO_TRY_LET(const Properties inherited, co_await load_namespace(client(), caller_, claim.name.levels));
   const std::string stem = default_location_stem(warehouse, claim.name, inherited);
   const std::size_t parent_bytes = stem.rfind('/') + 1;
   CO_TRY_LET(const std::string parent, key_prefix(warehouse, stem.substr(0, parent_bytes)));
@@ -156,28 +158,27 @@ Task<bool> LocationRights::is_new(const Claim& claim) {
   metadata::NamespaceName nested = claim.name.levels;
   nested.push_back(folder);
   if (check_name(nested)) {
-    const auto found = co_await load_namespace(store_.metadata(), caller_, nested);
+    const auto found = co_await load_namespace(client(), caller_, nested);
     if (found) co_return false;
     if (found.code() != Errc::no_such_namespace) co_return found.error();
   }
   const metadata::ListQuery query{.bucket = caller_.warehouse.id, .prefix = claim.prefix, .max_keys = 1};
-  CO_TRY_LET(const metadata::ListPage page, co_await store_.list(query));
+  CO_TRY_LET(const metadata::ListPage page, co_await client().list_objects(query));
   if (!page.entries.empty() || page.truncated) co_return false;
   co_return co_await is_free(claim.prefix);
 }
 
 Task<bool> LocationRights::is_reserved(const Claim& claim) {
   const metadata::GetOutcome query{caller_.warehouse.id, reservation_key(claim)};
-  CO_TRY_LET(const auto reservation, co_await store_.metadata().read(query));
+  CO_TRY_LET(const auto reservation, co_await client().read(query));
   if (reservation != reservation_of(claim)) co_return false;
-  CO_TRY_LET(const bool was_taken,
-             co_await metadata::was_table_location(store_.metadata(), caller_.warehouse.id, claim.prefix));
+  CO_TRY_LET(const bool was_taken, co_await metadata::was_table_location(client(), caller_.warehouse.id, claim.prefix));
   co_return !was_taken;
 }
 
 Task<bool> LocationRights::is_free(const std::string& prefix) {
   const metadata::OverlapsTableLocation query{caller_.warehouse.id, prefix};
-  CO_TRY_LET(const bool overlaps, co_await store_.metadata().read(query));
+  CO_TRY_LET(const bool overlaps, co_await client().read(query));
   co_return !overlaps;
 }
 
@@ -185,7 +186,7 @@ Task<bool> LocationRights::is_free(const std::string& prefix) {
 Task<bool> LocationRights::store_once(std::string key, std::string value) {
   metadata::CommitTables record{.bucket = caller_.warehouse.id};
   record.idempotency = {std::move(key), value};
-  CO_TRY_LET(const metadata::CatalogChange stored, co_await store_.metadata().execute(std::move(record)));
+  CO_TRY_LET(const metadata::CatalogChange stored, co_await client().execute(std::move(record)));
   co_return stored.replayed.value_or(value) == value;
 }
 

@@ -39,6 +39,7 @@ class LocationRights {
   Task<> release();
 
  private:
+  metadata::Client& client() const;
   Task<bool> try_to_redeem(const Claim& claim);
   Task<bool> is_new(const Claim& claim);
   Task<bool> is_reserved(const Claim& claim);

@@ -45,6 +45,8 @@ Result<SharedDocument> shared(const Documents& documents, Result<std::optional<M
 
 }  // namespace
 
+metadata::Client& Planner::client() const { return caller_.client_or(store_.metadata()); }
+
 Task<Plan> Planner::plan(const TableCreation& creation) {
   CO_TRY_LET(const auto other, co_await find_any(creation.name));
   if (other) co_return name_taken(creation.kind, other->kind, creation.name);
@@ -71,7 +73,7 @@ Task<Plan> Planner::plan(const TableRegistration& registration) {
             .name = registration.name,
             .registers = true,
             .file_location = registration.metadata_location};
-  CO_TRY(co_await load_namespace(store_.metadata(), caller_, plan.name.levels));
+  CO_TRY(co_await load_namespace(client(), caller_, plan.name.levels));
   CO_TRY_LET(plan.row, co_await find_any(plan.name));
   if (plan.row && (!registration.overwrite || plan.row->kind != plan.kind)) {
     co_return name_taken(plan.kind, plan.row->kind, plan.name);
@@ -205,8 +207,7 @@ Task<> Planner::check_clock(const Plan& plan) {
   const TableMetadata& before = *plan.before->table;
   const auto head = plan.after->table->current_snapshot_id();
   if (head == before.current_snapshot_id() || !before.history().find_snapshot(head)) co_return Unit{};
-  CO_TRY_LET(const auto trusted,
-             co_await jobs::load_record<jobs::TrustedTime>(store_.metadata(), jobs::kTrustedTimeRow));
+  CO_TRY_LET(const auto trusted, co_await jobs::load_record<jobs::TrustedTime>(client(), jobs::kTrustedTimeRow));
   if (trusted.time_ms - now() <= jobs::kClockSetBack.count()) co_return Unit{};
   co_return invalid(
       "Cannot move main: the catalog's clock was set back by at least {} s. Correct that clock. If it is right, an "
@@ -234,16 +235,17 @@ Task<bool> Planner::read_registered(Plan& plan) {
   const KeyUse file{.action = "s3:GetObject", .key = *key};
   CO_TRY(co_await caller_.may(file));
   // The pin names the version found first, so an overwrite during the read fails the registration.
-  const auto found = co_await store_.find(caller_.warehouse.id, *key);
+  const auto found = co_await client().find_object(caller_.warehouse.id, *key, false);
   if (found.code() == Errc::no_such_key) co_return invalid("The metadata file does not exist: {}", plan.file_location);
   if (!found) co_return found.error();
   plan.file = metadata::PinnedFile{std::string(*key), found->object.order};
-  CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key));
+  CO_TRY_LET(plan.after, co_await documents_.read(caller_.warehouse.id, plan.kind, *key, caller_.token()));
   CO_TRY_LET(const std::string prefix, key_prefix(caller_.warehouse.name, plan.after->location()));
   CO_TRY_LET(const bool is_shared, co_await check_chosen(caller_, prefix));
   if (!is_shared || !plan.row || plan.row->pointer.location != prefix) co_return is_shared;
   // The table keeps a location that is already its own.
-  const SharedDocument current = (co_await documents_.current(caller_.warehouse, *plan.row)).value_or(nullptr);
+  const SharedDocument current =
+      (co_await documents_.current(caller_.warehouse, *plan.row, caller_.token())).value_or(nullptr);
   co_return !current || !current->table || has_shared_location(*current->table);
 }
 
@@ -269,7 +271,7 @@ Task<metadata::Table> Planner::find(TableKind kind, const TableName& name) {
 
 Task<std::optional<metadata::Table>> Planner::find_any(const TableName& name) {
   const metadata::GetTable query{.bucket = caller_.warehouse.id, .name = name};
-  auto row = co_await store_.metadata().read(query);
+  auto row = co_await client().read(query);
   if (row) co_return std::optional(*std::move(row));
   if (row.code() == Errc::no_such_table) co_return std::optional<metadata::Table>();
   co_return std::move(row).error();
@@ -277,8 +279,9 @@ Task<std::optional<metadata::Table>> Planner::find_any(const TableName& name) {
 
 Task<SharedDocument> Planner::follow(metadata::Table& row) {
   for (int follows = 0; follows < kFollowsMax; ++follows) {
-    auto document = co_await documents_.current(caller_.warehouse, row);
+    auto document = co_await documents_.current(caller_.warehouse, row, caller_.token());
     if (document.code() != Errc::no_such_key) co_return document;
+    caller_.expire_token();
     CO_TRY_LET(metadata::Table later, co_await find(row.kind, row.name));
     if (later.version == row.version) co_return document;
     row = std::move(later);
@@ -287,7 +290,7 @@ Task<SharedDocument> Planner::follow(metadata::Table& row) {
 }
 
 Task<Creation> Planner::creation_values(const TableName& name) {
-  CO_TRY_LET(const Properties inherited, co_await load_namespace(store_.metadata(), caller_, name.levels));
+  CO_TRY_LET(const Properties inherited, co_await load_namespace(client(), caller_, name.levels));
   const std::string stem = default_location_stem(caller_.warehouse.name, name, inherited);
   const std::string uuid = new_uuid();
   co_return Creation{uuid, stem + uuid, now()};

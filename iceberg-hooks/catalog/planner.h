@@ -36,6 +36,7 @@ class Planner {
 
  private:
   UnixMs now() const { return clock_.now_unix_ms(); }
+  metadata::Client& client() const;
   Task<std::optional<metadata::Table>> find_any(const metadata::TableName& name);
   Task<Creation> creation_values(const metadata::TableName& name);
   Task<Plan> plan_staged(const TableCommit& commit);

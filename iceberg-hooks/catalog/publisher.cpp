@@ -65,7 +65,8 @@ Task<metadata::Revision> Publisher::write_and_swap(const std::vector<Plan>& plan
     command.changes.push_back(std::move(change));
   }
   command.idempotency = remembered(caller_, to_string(results_.front().id));
-  auto change = co_await store_.metadata().execute(std::move(command));
+  // A failure expires the request's token, so the next attempt takes a new barrier.
+  auto change = co_await caller_.client_or(store_.metadata()).execute(std::move(command));
   if (change) co_return applied(std::move(change));
 
   const Errc code = change.error().code;
@@ -101,7 +102,9 @@ Task<metadata::TableChange> Publisher::prepare(const Plan& plan) {
     const KeyUse write{.action = "s3:PutObject", .key = file.key, .only_deny = in_location};
     CO_TRY(co_await caller_.may(write));
     // The commits of jobs may free space.
-    if (!caller_.is_own_job()) CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, plan.after->text.size()));
+    if (!caller_.is_own_job()) {
+      CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, plan.after->text.size(), caller_.token()));
+    }
   }
   change.pointer.metadata_location = file.location;
 
@@ -137,7 +140,8 @@ Task<> Publisher::protect_system_table(const Plan& plan) {
 
 Task<metadata::PinnedFile> Publisher::write_metadata(const MetadataFile& file, const Plan& plan) {
   const std::string& text = plan.after->text;
-  objects::PutRequest request{.bucket = caller_.warehouse.id, .key = file.key, .cause = cause()};
+  objects::PutRequest request{
+      .bucket = caller_.warehouse.id, .key = file.key, .cause = cause(), .token = caller_.token()};
   request.attributes.content_type = file.is_compressed ? "application/gzip" : "application/json";
   if (file.is_compressed) {
     const auto pack = [&text] { return gzip(text); };
@@ -162,6 +166,7 @@ Task<> Publisher::pin_files(const Plan& plan, metadata::TableChange& change) {
     co_return co_await pins_.check_registration(caller_.warehouse, *plan.after->table);
   const std::string location = *change.pointer.location;
   Pins::Commit commit{.before = plan.before ? &*plan.before->table : nullptr, .after = &*plan.after->table};
+  commit.token = caller_.token();
   const bool lends_location = caller_.is_own_job() || !has_shared_location(*commit.after);
   if (caller_.authorize) {
     commit.may_read = [&](std::string_view key) {
@@ -196,7 +201,7 @@ Task<> Publisher::write_new_files(const Plan& plan) {
   for (const Plan::NewFile& file : plan.new_files) {
     const KeyUse use{.action = "s3:PutObject", .key = file.key, .only_deny = true};
     CO_TRY(co_await caller_.may(use));
-    CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, file.bytes.size()));
+    CO_TRY(co_await gateway::check_room(store_, caller_.warehouse, file.bytes.size(), caller_.token()));
     metadata::Attributes attributes;
     attributes.encryption = plan.encryption;
     CO_TRY(co_await write(file.key, file.bytes, std::move(attributes)));
@@ -209,6 +214,7 @@ Task<metadata::PinnedFile> Publisher::write(const std::string& key, const std::s
   objects::PutRequest request{.bucket = caller_.warehouse.id, .key = key};
   request.attributes = std::move(attributes);
   request.cause = cause();
+  request.token = caller_.token();
   objects::TextBody body(bytes);
   CO_TRY_LET(const objects::PutResult put, co_await store_.put(std::move(request), body));
   written_.push_back(key);

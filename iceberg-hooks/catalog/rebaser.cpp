@@ -202,7 +202,8 @@ Task<std::string> Rebaser::read(std::string_view path) {
   if (!key || !key->starts_with(location)) co_return not_rebased("a file is outside the table's location");
   const KeyUse use{.action = "s3:GetObject", .key = *key, .table = &plan_.name};
   CO_TRY(co_await caller_.may(use));
-  co_return co_await read_object(store_, caller_.warehouse.id, read_keys_.emplace_back(*key), kRebaseReadBytesMax);
+  co_return co_await read_object(store_, caller_.warehouse.id, read_keys_.emplace_back(*key), kRebaseReadBytesMax,
+                                 caller_.token());
 }
 
 Task<Rebaser::ManifestList> Rebaser::read_list(const json::object* snapshot, Projection projection) {

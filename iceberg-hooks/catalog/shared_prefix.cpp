@@ -33,7 +33,7 @@ Task<std::optional<WrittenFile>> write_after_prefix(objects::Store& store, const
   const std::optional<WrittenFile> none;
   const std::size_t shared = common_prefix_bytes(previous_text.substr(0, previous.shareable_bytes), text);
   if (shared < kSharedPrefixBytesMin || (text.size() - shared) * kFileBytesPerTailByte > text.size()) co_return none;
-  const auto found = co_await store.find_with_bodies(request.bucket, previous.version.key);
+  const auto found = co_await store.find_version(request.bucket, previous.version.key, {}, true, request.token);
   if (!found || found->object.order != previous.version.order) co_return none;
 
   objects::ComposeRequest compose{.bucket = request.bucket,
@@ -41,7 +41,8 @@ Task<std::optional<WrittenFile>> write_after_prefix(objects::Store& store, const
                                   .sources = {{&*found, {0, shared}, previous.version.key}},
                                   .tail = std::string(text.substr(shared)),
                                   .attributes = request.attributes,
-                                  .cause = request.cause};
+                                  .cause = request.cause,
+                                  .token = request.token};
   const auto committed = co_await store.compose(std::move(compose));
   // A plain write replaces an object whose outcome is unknown, and reports any error that is not the source's.
   if (!committed) co_return none;

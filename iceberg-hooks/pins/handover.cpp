@@ -33,9 +33,9 @@ struct HandoverEntry {
 
   BucketId scope() const { return metadata::group_scope(metadata::group_of(bucket)); }
 
-  Task<StoredHandover> read() const {
+  Task<StoredHandover> read(metadata::ReadToken token = {}) const {
     const metadata::GetEntry query{scope(), std::string(HandoverRecord::kKind), key};
-    CO_TRY_LET(const auto entry, co_await client.read(query));
+    CO_TRY_LET(const auto entry, co_await client.read(query, token));
     if (!entry) co_return StoredHandover{};
     CO_TRY_LET(const HandoverRecord record, metadata::decode_value<HandoverRecord>(entry->value));
     co_return StoredHandover{record.state, entry->revision, record.needs_delete};
@@ -87,10 +87,11 @@ Task<> Handover::end() {
   co_return Unit{};
 }
 
-Task<bool> offer_handover(metadata::Client& client, BucketId bucket, metadata::TableId table, bool deletes) {
+Task<bool> offer_handover(metadata::Client& client, BucketId bucket, metadata::TableId table, bool deletes,
+                          metadata::ReadToken token) {
   const std::string key = metadata::table_key(bucket, table);
   const HandoverEntry entry{client, bucket, key};
-  CO_TRY_LET(StoredHandover stored, co_await entry.read());
+  CO_TRY_LET(StoredHandover stored, co_await entry.read(token));
   if (stored.state != HandoverState::ready || (stored.needs_delete && !deletes)) co_return false;
   CO_TRY_LET(const bool offered, co_await entry.change(stored.revision, HandoverState::offered));
   const auto start = std::chrono::steady_clock::now();

@@ -44,7 +44,7 @@ Pins::~Pins() { state_->context.store.set_pin_releaser(nullptr); }
 void Pins::set_metadata_cache(MetadataCache cache) { state_->context.cached_metadata = std::move(cache); }
 
 Task<> Pins::prepare(const metadata::Bucket& warehouse, const Commit& commit, metadata::TableChange& change) {
-  const WarehouseFiles files(state_->context, warehouse);
+  const WarehouseFiles files(state_->context, warehouse, commit.token);
   co_return co_await prepare_commit(files, commit, change);
 }
 

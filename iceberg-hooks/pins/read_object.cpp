@@ -19,8 +19,9 @@ Task<std::string> read_all(objects::ObjectReader& reader) {
 
 }  // namespace
 
-Task<std::string> read_object(objects::Store& store, BucketId bucket, std::string key, std::uint64_t bytes_max) {
-  CO_TRY_LET(const OpenObject object, co_await open_object(store, bucket, key));
+Task<std::string> read_object(objects::Store& store, BucketId bucket, std::string key, std::uint64_t bytes_max,
+                              metadata::ReadToken token) {
+  CO_TRY_LET(const OpenObject object, co_await open_object(store, bucket, key, {}, token));
   if (object.reader->length_bytes() > bytes_max) {
     co_return client_error(Errc::entity_too_large, fmt::format("{} is larger than {} bytes", key, bytes_max));
   }

@@ -275,7 +275,7 @@ Task<UnixMs> oldest_write(const WarehouseFiles& files, const Keys& keys) {
   for (auto key = keys.begin(); key != keys.end();) {
     metadata::GetTableFiles query{.bucket = files.bucket()};
     while (key != keys.end() && query.keys.size() < metadata::kPinFilesMax) query.keys.push_back(*key++);
-    CO_TRY_LET(const auto found, co_await files.context().metadata().read(std::move(query)));
+    CO_TRY_LET(const auto found, co_await files.context().metadata().read(std::move(query), files.token()));
     for (const auto& file : found) {
       if (file) oldest = std::min(oldest, file->modified_ms);
     }

@@ -132,10 +132,11 @@ Result<> PinContext::check_running() const {
 }
 
 Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,
-                             std::optional<ByteRange> range) {
+                             std::optional<ByteRange> range, metadata::ReadToken token) {
   if (!is_valid_key(key)) co_return Errc::no_such_key;
   for (Retry retry(kOpenAttemptsMax);;) {
-    CO_TRY_LET(metadata::FoundObject found, co_await store.find_with_bodies(bucket, key));
+    CO_TRY_LET(metadata::FoundObject found,
+               co_await store.find_version(bucket, key, {}, true, std::exchange(token, {})));
     OpenObject object{std::make_unique<metadata::FoundObject>(std::move(found))};
     const std::uint64_t size = object.found->object.size_bytes;
     const std::uint64_t offset = range ? std::min(range->offset, size) : 0;
@@ -191,7 +192,7 @@ Task<TableRoots> WarehouseFiles::read_roots(std::string_view metadata_path) cons
 
 Task<VersionOrder> WarehouseFiles::read(Kind kind, const std::string& key, const Batch& batch) const {
   CO_TRY_LET(const AvroFileSlot slot, co_await admit(context_));
-  const auto object = co_await open_object(context_.store, bucket_.id, key);
+  const auto object = co_await open_object(context_.store, bucket_.id, key, {}, token_);
   if (!object) co_return name_file(object.error(), key);
   KeyDecoder decoder(kind, *this);
   std::string_view chunk;

@@ -48,8 +48,9 @@ struct OpenObject {
   std::unique_ptr<objects::ObjectReader> reader;
 };
 /// Opens the current version of an object for reading `range`, as far as the object has it. Errc::no_such_key.
+/// `token` serves the first attempt.
 Task<OpenObject> open_object(objects::Store& store, BucketId bucket, std::string_view key,
-                             std::optional<ByteRange> range = std::nullopt);
+                             std::optional<ByteRange> range = std::nullopt, metadata::ReadToken token = {});
 
 /// The paths that a metadata file names.
 struct TableRoots {
@@ -93,12 +94,14 @@ class WarehouseFiles {
     partitions,      ///< A manifest's live files, with their partition values.
   };
 
-  WarehouseFiles(PinContext& context, metadata::Bucket bucket) : context_(context), bucket_(std::move(bucket)) {}
+  WarehouseFiles(PinContext& context, metadata::Bucket bucket, metadata::ReadToken token = {})
+      : context_(context), bucket_(std::move(bucket)), token_(token) {}
   /// Finds the warehouse from the path of the table's metadata file.
   static Task<WarehouseFiles> of_table(PinContext& context, const metadata::Table& table);
 
   PinContext& context() const { return context_; }
   BucketId bucket() const { return bucket_.id; }
+  metadata::ReadToken token() const { return token_; }
   std::optional<std::string_view> key_of(std::string_view path) const;
 
   /// From now on, `read` notes the manifests and ADDED files that are in other buckets, and on request the EXISTING
@@ -118,6 +121,7 @@ class WarehouseFiles {
  private:
   PinContext& context_;
   metadata::Bucket bucket_;
+  metadata::ReadToken token_;
   OtherBucketPaths* other_buckets_ = nullptr;
   bool notes_existing_ = false;
 };

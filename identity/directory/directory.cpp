@@ -205,7 +205,7 @@ Task<> Directory::State::write(Edit edit, Writer writer) {
 
 Task<StoredSnapshotPtr> Directory::State::with_token_key(RecordType type) {
   const bool is_local = type == RecordType::local;
-  CO_TRY_LET(StoredSnapshotPtr found, co_await current());
+  CO_TRY_LET(StoredSnapshotPtr found, co_await refreshed());
   if (!(is_local ? found->token_keys().local : found->token_keys().shared).empty()) co_return found;
   const Edit create = [type](Editor& editor, Source&) -> Result<> {
     if (has_token_key(editor.records(), type)) return {};
@@ -281,6 +281,11 @@ Task<> Directory::record_configured() {
 }
 
 Task<TemporaryCredentials> Directory::issue(Session session) {
+  if (state_->client.needs_barrier()) CO_TRY(co_await state_->client.barrier());
+  co_return co_await issue_after_barrier(std::move(session));
+}
+
+Task<TemporaryCredentials> Directory::issue_after_barrier(Session session) {
   if (session.expires_ms <= 0) co_return error(Errc::internal, "a session has no expiry");
   const bool is_local = session.subject == Subject::server_root || session.parent_key == state_->server.root_access_key;
   const RecordType type = is_local ? RecordType::local : RecordType::shared;

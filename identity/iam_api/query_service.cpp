@@ -12,6 +12,7 @@
 #include "checks.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
+#include "firn/gateway/authorized_bucket.h"
 #include "firn/identity/edits.h"
 #include "handlers.h"
 
@@ -192,6 +193,7 @@ class QueryService final : public gateway::Service {
       if (form.has(name)) request.access->note_target(name, form.text(name));
     }
     if (sts != nullptr) {
+      CO_TRY(co_await gateway::metadata_of(request).barrier());  // The handlers take no other.
       StsCall call{form,    caller_of(request.identity), *request.access, directory_,
                    tokens_, request.received_ms,         ldap_,           request.source_address};
       CO_TRY(co_await (*sts)(call));

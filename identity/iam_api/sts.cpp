@@ -211,7 +211,7 @@ std::string user_id_of(const Principal& principal) {
 }
 
 Task<> write_credentials(StsCall& call, const Session& session) {
-  CO_TRY_LET(const auto credentials, co_await call.directory.issue(session));
+  CO_TRY_LET(const auto credentials, co_await call.directory.issue_after_barrier(session));
   const auto element = call.xml.open("Credentials");
   call.xml.text("AccessKeyId", credentials.access_key);
   call.xml.text("SecretAccessKey", credentials.secret_key);
@@ -325,7 +325,7 @@ Task<Session> web_session(StsCall& call, const identity::Snapshot& snapshot, con
 
 /// Writes the credentials for the token in that parameter.
 Task<identity::WebIdentity> exchange_web_token(StsCall& call, std::string_view parameter) {
-  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.after_barrier());
   const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), identity::kDefaultAccount);
   const std::string token = call.form.text(parameter);
   CO_TRY_LET(identity::WebIdentity web, co_await call.tokens.verify(snapshot, choice.account, token));
@@ -342,7 +342,7 @@ Task<> assume_role(StsCall& call) {
   const Principal& caller = *call.caller;
   CO_TRY(check_may_derive(call));
   CO_TRY_LET(Attributes attributes, requested_attributes(call.form));
-  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.after_barrier());
   const RoleChoice choice = choose_role(*snapshot, call.form.text("RoleArn"), caller.account);
   if (!choice.names_role) co_return co_await assume_own_rights(call, *snapshot, attributes);
 
@@ -402,7 +402,7 @@ Task<> assume_role_with_ldap_identity(StsCall& call) {
                           std::string(call.source_address)};
   CO_TRY_LET(Session session, co_await sign_in_with_password(call.ldap, call.directory, call.access, password));
   CO_TRY(set_times(call, session, kLdapSecondsMax, kHourSeconds));
-  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.after_barrier());
   co_return co_await write_assumed(call, *snapshot, std::move(session));
 }
 
@@ -430,7 +430,7 @@ Task<> get_session_token(StsCall& call) {
   if (call.caller->is_temporary()) {
     co_return client_error(Errc::access_denied, "Cannot call GetSessionToken with session credentials");
   }
-  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.current());
+  CO_TRY_LET(const SnapshotPtr snapshot, co_await call.directory.after_barrier());
   CO_TRY_LET(const Session session, derived_session(call, *snapshot, 36 * kHourSeconds, 12 * kHourSeconds));
   CO_TRY(identity::check_derived(call.caller->session, session));
   co_return co_await write_credentials(call, session);

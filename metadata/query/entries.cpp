@@ -1,4 +1,6 @@
+#include "firn/metadata/request_client.h"
 #include "firn/metadata/table_queue.h"
+#include "query/query.h"
 #include "rows/scoped.h"
 #include "typed/define.h"
 
@@ -41,8 +43,26 @@ Result<ListEntriesTogether::Response> list_together(const Reader& state, const L
   return pages;
 }
 
+Result<Upload> run_find_upload(const Reader& state, const FindUpload& find) {
+  return query::find_upload(state, find.bucket, find.key, find.upload);
+}
+
+Result<PartPage> run_list_parts(const Reader& state, const ListParts& list) {
+  return query::list_parts(state, {list.bucket, list.key, list.upload, list.part_number_marker, list.max_parts});
+}
+
+Result<UploadPage> run_list_uploads(const Reader& state, const ListUploads& list) {
+  return query::list_uploads(state, list);
+}
+
+Result<BucketUsage> run_get_usage(const Reader& state, const GetUsage& get) { return query::usage(state, get.bucket); }
+
 }  // namespace
 
+extern const QueryType kFindUpload = query_type<run_find_upload>(1, Snapshot::no);
+extern const QueryType kListParts = query_type<run_list_parts>(1, Snapshot::yes);
+extern const QueryType kListUploads = query_type<run_list_uploads>(1, Snapshot::yes);
+extern const QueryType kGetUsage = query_type<run_get_usage>(1, Snapshot::no);
 extern const QueryType kGetFeatureLevel = query_type<get_feature_level>(1, Snapshot::no);
 extern const QueryType kGetEntry = query_type<get_entry>(1, Snapshot::no);
 extern const QueryType kListEntries = query_type<list_entries>(1, Snapshot::yes);

@@ -12,7 +12,8 @@ extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace
     kRenameTable, kDropTable, kConfigureTable, kPinFiles, kReleaseFiles, kQueueTables;
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
     kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
-    kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles, kGetTableAtKey;
+    kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles, kGetTableAtKey, kFindUpload, kListParts,
+    kListUploads, kGetUsage;
 
 namespace {
 
@@ -49,6 +50,10 @@ constexpr std::array kOwnQueries{
     &kGetTableClaims,
     &kGetTableFiles,
     &kGetTableAtKey,
+    &kFindUpload,
+    &kListParts,
+    &kListUploads,
+    &kGetUsage,
 };
 
 const std::array<RequestTable, 9>& all_tables() {

@@ -101,7 +101,7 @@ std::size_t count_slices(const ComposeSource& source) {
 
 Task<metadata::Committed> Store::compose(ComposeRequest request) {
   CO_TRY_LET(const Protection protection,
-             co_await protect_new(*this, request.bucket, request.attributes.encryption, {}));
+             co_await protect_new(*this, request.bucket, request.attributes.encryption, {}, request.token));
   request.attributes.encryption = protection.encryption;
   std::vector<metadata::CipherRun> tail_runs;
   CO_TRY_LET(Layout layout, lay_out(request, protection, tail_runs));

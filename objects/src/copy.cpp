@@ -43,7 +43,7 @@ metadata::PutObject copy_of(const CopyRequest& request, const metadata::Object& 
 /// An early check. The commit decides, but that may be minutes after the client has received 200.
 Task<> expect_conditions(metadata::Client& metadata, const CopyRequest& request) {
   if (request.conditions.empty()) co_return Unit{};
-  const auto current = co_await metadata.find_object(request.bucket, request.key, false);
+  const auto current = co_await metadata.find_object_after(request.source.token, request.bucket, request.key, false);
   if (!current && current.code() != Errc::no_such_key) co_return current.error();
   co_return metadata::check_conditions(request.conditions, current ? &current->object : nullptr);
 }
@@ -115,12 +115,16 @@ Task<CopyResult> Store::copy(CopyRequest request) {
   const Wiper wiper(request.customer_key), source_wiper(request.source.customer_key);
   metadata::Encryption& encryption = request.attributes.encryption;
   CO_TRY_LET(const Protection protection,
-             co_await protect_new(*this, request.bucket, encryption, request.customer_key));
+             co_await protect_new(*this, request.bucket, encryption, request.customer_key, request.source.token));
   encryption = protection.encryption;
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
   const GuardedWrite write{metadata_, pin_releaser_};
-  const auto attempt = [&] { return copy_once(*this, write, to, request); };
+  int attempts = 0;
+  const auto attempt = [&] {
+    if (attempts++ > 0) request.source.token = {};
+    return copy_once(*this, write, to, request);
+  };
   co_return co_await retry_on<Errc::source_changed>(kSourceAttemptsMax, attempt);
 }
 

@@ -102,7 +102,11 @@ Task<metadata::Part> Store::copy_part(PartCopyRequest request) {
              co_await protect_part(*this, request.bucket, encryption, request.customer_key));
   BodyPlace to = place(request.bucket);
   to.protection = &protection;
-  const auto attempt = [&] { return copy_part_once(*this, metadata_, to, request); };
+  int attempts = 0;
+  const auto attempt = [&] {
+    if (attempts++ > 0) request.source.token = {};
+    return copy_part_once(*this, metadata_, to, request);
+  };
   co_return co_await retry_on<Errc::source_changed>(kSourceAttemptsMax, attempt);
 }
 

@@ -68,10 +68,10 @@ Result<> check_customer_key_of_upload(const Encryption& upload, std::string_view
                       "The provided encryption parameters did not match the ones used originally.");
 }
 
-Task<Encryption> default_encryption(Store& store, BucketId bucket) {
-  BucketSettingsPtr settings = store.settings().cached(bucket);
+Task<Encryption> default_encryption(Store& store, BucketId bucket, metadata::ReadToken token) {
+  BucketSettingsPtr settings = store.settings().cached(bucket, token);
   if (!settings) {
-    CO_TRY_LET(settings, co_await store.settings().read(bucket));
+    CO_TRY_LET(settings, co_await store.settings().read(bucket, token));
   }
   const std::string* const value = settings->find("encryption");
   if (value == nullptr)
@@ -79,9 +79,10 @@ Task<Encryption> default_encryption(Store& store, BucketId bucket) {
   co_return metadata::decode_value<Encryption>(*value);
 }
 
-Task<Protection> protect_new(Store& store, BucketId bucket, Encryption asked, std::string_view customer_key) {
+Task<Protection> protect_new(Store& store, BucketId bucket, Encryption asked, std::string_view customer_key,
+                             metadata::ReadToken token) {
   if (!asked.is_on()) {
-    CO_TRY_LET(asked, co_await default_encryption(store, bucket));
+    CO_TRY_LET(asked, co_await default_encryption(store, bucket, token));
   }
   const bool by_customer = asked.mode == EncryptionMode::sse_c;
   if (customer_key.size() != (by_customer ? kSecretKeyBytes : 0)) {

@@ -23,7 +23,8 @@ struct Protection {
 
 /// For a new version or upload. The bucket's default applies if `asked` is off. Fails with the errors of KeySource; it
 /// never falls back to plaintext.
-Task<Protection> protect_new(Store& store, BucketId bucket, metadata::Encryption asked, std::string_view customer_key);
+Task<Protection> protect_new(Store& store, BucketId bucket, metadata::Encryption asked, std::string_view customer_key,
+                             metadata::ReadToken token);
 
 /// For a part of an upload.
 Task<Protection> protect_part(Store& store, BucketId bucket, metadata::Encryption upload,

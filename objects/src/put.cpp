@@ -13,7 +13,7 @@ Task<PutResult> Store::put(PutRequest request, BodySource& body) {
   const Wiper wiper(request.customer_key);
   metadata::Encryption& encryption = request.attributes.encryption;
   CO_TRY_LET(const Protection protection,
-             co_await protect_new(*this, request.bucket, encryption, request.customer_key));
+             co_await protect_new(*this, request.bucket, encryption, request.customer_key, request.token));
   encryption = protection.encryption;
   BodyPlace to = place(request.bucket);
   to.protection = &protection;

@@ -9,6 +9,7 @@
 
 #include "firn/base/metrics.h"
 #include "firn/metadata/entries.h"
+#include "firn/metadata/request_client.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/quota_ledger.h"
 
@@ -108,19 +109,20 @@ std::shared_ptr<QuotaLedger> SettingsCache::quota_ledger(BucketId bucket) {
 }
 
 Task<BucketSettingsPtr> SettingsCache::read(BucketId bucket, metadata::ReadToken token) {
-  if (state_->needs_barrier(bucket, token)) CO_TRY(co_await state_->group(bucket).barrier());
+  metadata::RequestClient client(state_->metadata, token);
+  if (state_->needs_barrier(bucket, token)) CO_TRY(co_await client.token_for(bucket));
   const std::uint64_t generation = state_->generation(bucket);
   if (BucketSettingsPtr known = state_->shard().find(bucket, generation)) co_return known;
 
   const metadata::ListEntries query{.scope = bucket, .kind = std::string(metadata::kSettingKind)};
-  CO_TRY_LET(auto page, co_await state_->metadata.read(query));
+  CO_TRY_LET(auto page, co_await client.read(query));
   if (page.truncated) co_return error(Errc::corrupt, "a bucket has more settings than fit into one page");
   auto settings = std::make_shared<BucketSettings>();
   for (metadata::Entry& entry : page.rows) settings->values.emplace_back(std::move(entry.key), std::move(entry.value));
-  CO_TRY_LET(const metadata::Versioning versioning, co_await metadata::read_versioning(state_->metadata, bucket));
+  CO_TRY_LET(const metadata::Versioning versioning, co_await metadata::read_versioning(client, bucket));
   settings->is_versioned = versioning.state != metadata::Versioning::State::off;
   const metadata::GetEntry get_notification{.scope = bucket, .kind = std::string(kNotificationKind)};
-  CO_TRY_LET(auto notification, co_await state_->metadata.read(get_notification));
+  CO_TRY_LET(auto notification, co_await client.read(get_notification));
   if (notification) settings->notification = std::move(notification->value);
   co_return state_->shard().put(bucket, generation, std::move(settings));
 }

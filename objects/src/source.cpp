@@ -5,7 +5,7 @@
 namespace firn::objects {
 
 Task<metadata::Object> find_source(Store& store, const CopySource& source) {
-  CO_TRY_LET(auto found, co_await store.find_version(source.bucket, source.key, source.version, false));
+  CO_TRY_LET(auto found, co_await store.find_version(source.bucket, source.key, source.version, false, source.token));
   if (found.object.delete_marker) {
     co_return client_error(Errc::invalid_request,
                            "The source of a copy request may not specifically refer to a delete marker by version id.");
@@ -17,7 +17,7 @@ Task<metadata::Object> find_source(Store& store, const CopySource& source) {
 
 Task<metadata::FoundObject> find_source_again(Store& store, const CopySource& source,
                                               const metadata::Object& expected) {
-  auto found = co_await store.find_version(source.bucket, source.key, source.version, true);
+  auto found = co_await store.find_version(source.bucket, source.key, source.version, true, source.token);
   if (found && found->object.order != expected.order) {
     co_return error(Errc::source_changed, "the source was overwritten before it was read");
   }

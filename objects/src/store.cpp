@@ -5,6 +5,7 @@
 
 #include "firn/metadata/catch_up.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/request_client.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/settings_cache.h"
@@ -103,7 +104,8 @@ Task<metadata::Bucket> Store::find_bucket(std::string_view name, metadata::ReadT
   const auto now = std::chrono::steady_clock::now();
   const CompleteReplica known = complete_replica_slot(bucket->id);
   if (known.store == this && known.bucket == bucket->id && now < known.until) co_return bucket;
-  CO_TRY_LET(const bool incomplete, co_await metadata::is_incomplete(metadata_, bucket->id));
+  metadata::RequestClient client(metadata_, token != nullptr ? *token : metadata::ReadToken());
+  CO_TRY_LET(const bool incomplete, co_await metadata::is_incomplete(client, bucket->id));
   if (incomplete) co_return Errc::replica_not_ready;
   complete_replica_slot(bucket->id) = {this, bucket->id, now + metadata::kCatchUpDelay / 2};
   co_return bucket;
@@ -150,10 +152,11 @@ Task<> Store::put_tags(BucketId bucket, std::string key, metadata::NameValues ta
 
 Task<metadata::ListPage> Store::list(metadata::ListQuery query) { return metadata_.list_objects(std::move(query)); }
 
-Task<metadata::Upload> Store::create_upload(BucketId bucket, metadata::Upload upload) {
+Task<metadata::Upload> Store::create_upload(BucketId bucket, metadata::Upload upload, metadata::ReadToken token) {
   // An SSE-C upload comes with the check of its key (`customer_encryption`). Only its parts need the key.
   if (upload.attributes.encryption.mode != metadata::EncryptionMode::sse_c) {
-    CO_TRY_LET(const Protection protection, co_await protect_new(*this, bucket, upload.attributes.encryption, {}));
+    CO_TRY_LET(const Protection protection,
+               co_await protect_new(*this, bucket, upload.attributes.encryption, {}, token));
     upload.attributes.encryption = protection.encryption;
   }
   co_return co_await metadata_.create_upload(bucket, std::move(upload));

@@ -134,8 +134,8 @@ Result<const AccessSettings*> access_settings(const Request& request) {
   return &AccessSettings::of(*access);
 }
 
-Task<std::string> read_owner(objects::Store& store, BucketId bucket) {
-  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket));
+Task<std::string> read_owner(objects::Store& store, BucketId bucket, metadata::ReadToken token) {
+  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket, token));
   CO_TRY_LET(StoredOwner owner, decode_setting<StoredOwner>(*settings, kOwnerSetting));
   co_return std::move(owner.account);
 }
@@ -148,13 +148,14 @@ Task<BucketLabels> read_labels(objects::Store& store, BucketId bucket) {
   co_return BucketLabels{std::move(owner.account), std::move(tags)};
 }
 
-Task<> check_room(objects::Store& store, const metadata::Bucket& bucket, std::uint64_t bytes) {
-  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket.id));
+Task<> check_room(objects::Store& store, const metadata::Bucket& bucket, std::uint64_t bytes,
+                  metadata::ReadToken token) {
+  CO_TRY_LET(const auto settings, co_await store.settings().read(bucket.id, token));
   CO_TRY(bucket_access(*settings, bucket.name));
   const std::uint64_t quota = std::any_cast<const Result<AccessSettings>&>(settings->parsed)->quota_bytes();
   if (quota == 0) co_return Unit{};
   const auto ledger = store.settings().quota_ledger(bucket.id);
-  CO_TRY(co_await ledger->reserve(store, quota, bytes, objects::QuotaLedger::Write::object));
+  CO_TRY(co_await ledger->reserve(store, quota, bytes, objects::QuotaLedger::Write::object, token));
   co_return Unit{};
 }
 
@@ -164,8 +165,8 @@ Result<> check_records_fit(std::uint64_t quota_bytes, std::uint64_t records, std
                                                 " bytes is exceeded by names, tags and other metadata.");
 }
 
-Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket) {
-  CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kQuotaSetting));
+Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket, metadata::ReadToken token) {
+  CO_TRY_LET(const auto entry, co_await read_setting(store, bucket, kQuotaSetting, token));
   if (!entry) co_return std::uint64_t{0};
   CO_TRY_LET(const StoredQuota quota, metadata::decode_value<StoredQuota>(entry->value));
   co_return quota.bytes;

@@ -100,6 +100,6 @@ class AccessSettings final : public BucketAccess {
 Result<const AccessSettings*> access_settings(const Request& request);
 
 /// The account that owns a bucket other than the request's. Errc::no_such_bucket.
-Task<std::string> read_owner(objects::Store& store, BucketId bucket);
+Task<std::string> read_owner(objects::Store& store, BucketId bucket, metadata::ReadToken token = {});
 
 }  // namespace firn::gateway

@@ -22,6 +22,7 @@
 #include "s3/owner.h"
 #include "s3/request_body.h"
 #include "s3/request_checks.h"
+#include "s3/request_reads.h"
 #include "s3/version_ids.h"
 
 namespace firn::gateway {
@@ -117,7 +118,7 @@ Task<metadata::VersionId> replace_object_acl(const Request& request, const AclCo
   command.change.key = request.key;
   command.change.version = version;
   command.change.cause = cause_of(request);
-  co_return co_await request.store->metadata().execute(std::move(command));
+  co_return co_await metadata_of(request).execute(std::move(command));
 }
 
 }  // namespace

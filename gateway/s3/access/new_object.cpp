@@ -13,12 +13,13 @@
 #include "s3/authorization.h"
 #include "s3/minio/dialect.h"
 #include "s3/request_access.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
 
 Task<std::uint64_t> count_records(const Request& request, BucketId bucket) {
-  CO_TRY_LET(const metadata::BucketUsage usage, co_await request.store->metadata().usage(bucket));
+  CO_TRY_LET(const metadata::BucketUsage usage, co_await metadata_of(request).usage(bucket));
   co_return usage.objects + usage.noncurrent_versions + usage.delete_markers + usage.uploads;
 }
 
@@ -76,7 +77,7 @@ Task<std::vector<Result<>>> check_marker_quota(const Request& request, std::vect
   CO_TRY_LET(const AccessSettings* settings, access_settings(request));
   if (settings->quota_bytes() == 0) co_return results;
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(request.store->metadata(), bucket));
+  CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(metadata_of(request), bucket));
   if (versioning.state == metadata::Versioning::State::off) co_return results;
   CO_TRY_LET(std::uint64_t records, co_await count_records(request, bucket));
   std::set<std::string_view> earlier;
@@ -84,7 +85,7 @@ Task<std::vector<Result<>>> check_marker_quota(const Request& request, std::vect
     const bool is_first = earlier.insert(keys[i]).second;
     results[i] = check_records_fit(settings->quota_bytes(), records + 1, keys[i].size());
     if (!results[i] && is_first) {
-      const auto found = co_await request.store->find_version(bucket, keys[i], std::nullopt, false);
+      const auto found = co_await find_version(request, bucket, keys[i]);
       if (!found && found.code() != Errc::no_such_key) co_return found.error();
       if (found && !found->object.delete_marker) results[i] = Unit{};
     }
@@ -103,7 +104,8 @@ Task<> check_quota(const Request& request, std::uint64_t further_bytes, objects:
   if (settings->quota_bytes() == 0) co_return Unit{};
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   const auto ledger = request.store->settings().quota_ledger(bucket);
-  CO_TRY_LET(auto reservation, co_await ledger->reserve(*request.store, settings->quota_bytes(), further_bytes, write));
+  CO_TRY_LET(auto reservation, co_await ledger->reserve(*request.store, settings->quota_bytes(), further_bytes, write,
+                                                        token_of(request)));
   request.quota_share = std::make_shared<objects::QuotaLedger::Reservation>(std::move(reservation));
   co_return Unit{};
 }

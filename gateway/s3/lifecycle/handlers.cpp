@@ -14,6 +14,7 @@
 #include "s3/lifecycle/lifecycle_cache.h"
 #include "s3/lifecycle/rules_xml.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/s3_errors.h"
 
 namespace firn::gateway {
@@ -70,7 +71,7 @@ Task<> store_rules(Request& request, BucketId bucket, std::string value) {
   command.entries.push_back({.action = removes ? EntryAction::remove : EntryAction::put,
                              .kind = std::string(metadata::kLifecycleKind),
                              .value = std::move(value)});
-  const auto stored = co_await request.store->metadata().execute(std::move(command));
+  const auto stored = co_await metadata_of(request).execute(std::move(command));
   if (request.lifecycle != nullptr) request.lifecycle->invalidate();
   if (!stored) co_return stored.error();
   co_return Unit{};
@@ -80,7 +81,7 @@ Task<> store_rules(Request& request, BucketId bucket, std::string value) {
 
 Task<Reply> get_bucket_lifecycle(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto stored, co_await lifecycle::read_rules(request.store->metadata(), bucket));
+  CO_TRY_LET(const auto stored, co_await lifecycle::read_rules(metadata_of(request), bucket));
   if (!stored) {
     const ErrorElement elements[] = {{"BucketName", request.bucket}};
     co_return error_reply(
@@ -105,7 +106,7 @@ Task<Reply> put_bucket_lifecycle(Request& request) {
   if (value.size() > metadata::kEntryValueBytesMax) {
     co_return client_error(Errc::invalid_request, "The rules take more than 256 KiB. Shorten their IDs or prefixes.");
   }
-  CO_TRY(co_await check_tiers(request.store->metadata(), rules));
+  CO_TRY(co_await check_tiers(metadata_of(request), rules));
   CO_TRY(co_await store_rules(request, bucket, std::move(value)));
   co_return reply_for(rules);
 }
@@ -114,7 +115,7 @@ Task<Reply> put_bucket_lifecycle(Request& request) {
 Task<Reply> delete_bucket_lifecycle(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   const metadata::GetEntry query{.scope = bucket, .kind = std::string(metadata::kLifecycleKind)};
-  CO_TRY_LET(const auto entry, co_await request.store->metadata().read(query));
+  CO_TRY_LET(const auto entry, co_await metadata_of(request).read(query));
   if (entry) CO_TRY(co_await store_rules(request, bucket, std::string()));
   co_return Reply{.status = 204};
 }

@@ -15,6 +15,7 @@
 #include "firn/lifecycle/evaluation.h"
 #include "firn/metadata/due_keys.h"
 #include "firn/objects/store.h"
+#include "s3/request_access.h"
 
 namespace firn::gateway {
 namespace {
@@ -104,7 +105,7 @@ boost::asio::awaitable<std::shared_ptr<const lifecycle::Rules>> LifecycleCache::
   if (state_->is_fresh(before, request.received_ms)) co_return before.rules;
   CachedLifecycle cached{.epoch = state_->epoch, .read_ms = request.received_ms, .bytes = kBytesPerBucket};
   const metadata::GetEntry query{.scope = bucket, .kind = std::string(metadata::kLifecycleKind)};
-  const auto found = co_await request.store->metadata().read(query);
+  const auto found = co_await request.store->metadata().read(query, request.access->buckets().read_token());
   if (!found) co_return nullptr;
   if (const auto& entry = *found) {
     cached.revision = entry->revision;
@@ -132,7 +133,8 @@ boost::asio::awaitable<void> add_expiration(const Request& request, BucketId buc
   if (object.tags != nullptr) {
     record.attributes.tags = *object.tags;
   } else if (needs_tags(*rules, request.key)) {
-    auto found = co_await request.store->metadata().find_object(bucket, request.key, false);
+    auto found =
+        co_await request.store->find_version(bucket, request.key, {}, false, request.access->buckets().read_token());
     if (!found) co_return;
     record.attributes.tags = std::move(found->object.attributes.tags);
   }

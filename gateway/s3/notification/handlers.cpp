@@ -9,6 +9,7 @@
 #include "s3/authorization.h"
 #include "s3/notification/document.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
@@ -17,7 +18,7 @@ namespace {
 constexpr std::size_t kNotificationBytesMax = 128 * 1024;
 
 Task<> check_destination(const Request& request, const events::Rule& rule) {
-  metadata::Client& metadata = request.store->metadata();
+  metadata::Client& metadata = metadata_of(request);
   const events::Arn arn = events::parse_arn(rule.arn).value();
   CO_TRY_LET(const auto target, co_await events::read_target(metadata, arn.name));
   if (!target || events::type_name(target->type) != arn.type) {
@@ -36,7 +37,7 @@ Task<> check_destination(const Request& request, const events::Rule& rule) {
 
 Task<Reply> get_notification_configuration(Request& request) {
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
-  CO_TRY_LET(const auto stored, co_await events::read_configuration(request.store->metadata(), bucket));
+  CO_TRY_LET(const auto stored, co_await events::read_configuration(metadata_of(request), bucket));
   Reply reply;
   reply.add("Content-Type", "application/xml");
   reply.content = render_notification(stored.configuration.rules);
@@ -49,7 +50,7 @@ Task<Reply> put_notification_configuration(Request& request) {
   events::Configuration configuration{.bucket = request.bucket, .owner = std::string(request.identity.canonical_id)};
   CO_TRY_LET(configuration.rules, parse_notification(document.text));
   for (const events::Rule& rule : configuration.rules) CO_TRY(co_await check_destination(request, rule));
-  CO_TRY(co_await events::write_configuration(request.store->metadata(), bucket, std::move(configuration)));
+  CO_TRY(co_await events::write_configuration(metadata_of(request), bucket, std::move(configuration)));
   co_return Reply{};
 }
 

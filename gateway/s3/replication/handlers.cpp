@@ -14,6 +14,7 @@
 #include "s3/replication/document.h"
 #include "s3/replication/status_header.h"
 #include "s3/request_body.h"
+#include "s3/request_reads.h"
 #include "s3/s3_errors.h"
 #include "s3/version_documents.h"
 
@@ -39,7 +40,7 @@ Task<> require_versioning(metadata::Client& client, BucketId bucket) {
 }
 
 Task<> store(Request& request, BucketId bucket, push::Configuration configuration) {
-  const auto written = co_await push::write_configuration(request.store->metadata(), bucket, std::move(configuration));
+  const auto written = co_await push::write_configuration(metadata_of(request), bucket, std::move(configuration));
   invalidate_replication_cache();
   co_return written;
 }
@@ -48,7 +49,7 @@ Task<> store(Request& request, BucketId bucket, push::Configuration configuratio
 
 // The identity lets a Firn that replicates into this bucket detect that it is its own source.
 Task<Reply> get_bucket_replication(Request& request) {
-  metadata::Client& client = request.store->metadata();
+  metadata::Client& client = metadata_of(request);
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const auto stored, co_await push::read_configuration(client, bucket));
   CO_TRY_LET(std::string identity, co_await push::read_identity(client, bucket, stored.configuration));
@@ -65,7 +66,7 @@ Task<Reply> get_bucket_replication(Request& request) {
 }
 
 Task<Reply> put_bucket_replication(Request& request) {
-  metadata::Client& client = request.store->metadata();
+  metadata::Client& client = metadata_of(request);
   CO_TRY_LET(const BucketId bucket, bucket_id(request));
   CO_TRY_LET(const Document document, co_await read_document(request, kReplicationBytesMax));
   CO_TRY_LET(push::Configuration configuration, parse_replication(document.text));
@@ -95,7 +96,7 @@ Task<Reply> delete_bucket_replication(Request& request) {
 Task<Reply> put_versioning_unless_replicated(Request& request) {
   metadata::ConfigureVersioning command;
   CO_TRY_LET(command.bucket, bucket_id(request));
-  CO_TRY_LET(const auto stored, co_await push::read_configuration(request.store->metadata(), command.bucket));
+  CO_TRY_LET(const auto stored, co_await push::read_configuration(metadata_of(request), command.bucket));
   if (stored.configuration.rules.empty()) co_return co_await put_bucket_versioning(request);
   CO_TRY_LET(const Document document, co_await read_document(request, kVersionDocumentBytesMax));
   CO_TRY_LET(command.state, parse_versioning(document.text));
@@ -104,7 +105,7 @@ Task<Reply> put_versioning_unless_replicated(Request& request) {
                            "A replication configuration is present on this bucket, so you cannot change the versioning "
                            "state. To change the versioning state, first delete the replication configuration.");
   }
-  CO_TRY(co_await request.store->metadata().execute(command));
+  CO_TRY(co_await metadata_of(request).execute(command));
   co_return Reply{};
 }
 

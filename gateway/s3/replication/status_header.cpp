@@ -9,6 +9,7 @@
 
 #include "firn/objects/store.h"
 #include "firn/push/stream.h"
+#include "s3/request_reads.h"
 
 namespace firn::gateway {
 namespace {
@@ -45,7 +46,7 @@ const CachedReplication* find_fresh(const Request& request, BucketId bucket) {
 Task<CachedReplication> load(const Request& request, BucketId bucket) {
   if (const CachedReplication* fresh = find_fresh(request, bucket)) co_return *fresh;
   CachedReplication cached{.store = request.store, .epoch = epoch, .read_ms = request.received_ms};
-  CO_TRY_LET(auto stored, co_await push::read_configuration(request.store->metadata(), bucket));
+  CO_TRY_LET(auto stored, co_await push::read_configuration(metadata_of(request), bucket));
   if (!stored.configuration.targets.empty()) {
     cached.configuration = std::make_shared<const push::Configuration>(std::move(stored.configuration));
   }
@@ -67,7 +68,7 @@ boost::asio::awaitable<void> add_replication_status(const Request& request, Buck
   const Result<CachedReplication> cached = co_await load(request, bucket);
   if (!cached || !cached->configuration) co_return;
   const auto read =
-      co_await push::read_status(request.store->metadata(), bucket, *cached->configuration, request.key, version);
+      co_await push::read_status(metadata_of(request), bucket, *cached->configuration, request.key, version);
   using enum push::Status;
   const push::Status status = read.value_or(unknown);
   if (status == unknown) co_return;

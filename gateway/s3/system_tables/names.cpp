@@ -90,8 +90,8 @@ bool SystemTableNames::contains(std::string_view name) const {
   });
 }
 
-Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket) {
-  CO_TRY_LET(const auto setting, co_await read_setting(store, bucket, kSystemTablesSetting));
+Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket, metadata::ReadToken token) {
+  CO_TRY_LET(const auto setting, co_await read_setting(store, bucket, kSystemTablesSetting, token));
   co_return system_names_in(setting);
 }
 

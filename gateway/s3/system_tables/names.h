@@ -19,6 +19,6 @@ struct SystemTableNames {
   bool contains(std::string_view name) const;
 };
 
-Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket);
+Task<SystemTableNames> read_system_names(objects::Store& store, BucketId bucket, metadata::ReadToken token = {});
 
 }  // namespace firn::gateway

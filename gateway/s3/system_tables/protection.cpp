@@ -78,8 +78,9 @@ bool has_system_tables(const BucketAccess* bucket) {
   return bucket != nullptr && !system_names_of(*bucket).patterns.empty();
 }
 
-Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided) {
-  CO_TRY_LET(const SystemTableNames names, co_await read_system_names(store, bucket));
+Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided,
+                                  metadata::ReadToken token) {
+  CO_TRY_LET(const SystemTableNames names, co_await read_system_names(store, bucket, token));
   if (names.patterns.size() == (decided == nullptr ? 0 : system_names_of(*decided).patterns.size())) co_return Unit{};
   co_return client_error(Errc::slow_down, "The warehouse got a system table during this request. Send it again.");
 }

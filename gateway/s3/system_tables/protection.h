@@ -16,7 +16,8 @@ inline constexpr std::string_view kSystemTableRule = "the protection of system t
 bool has_system_tables(const BucketAccess* bucket);
 
 /// Errc::slow_down if the bucket has reserved a name since a request read `decided`, which may be null.
-Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided);
+Task<> check_no_new_system_tables(objects::Store& store, BucketId bucket, const BucketAccess* decided,
+                                  metadata::ReadToken token);
 
 /// For an action that the policies allow: its denial if it would change a system table, or read or drop one without
 /// the right to that. Pure.

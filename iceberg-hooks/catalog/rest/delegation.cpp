@@ -87,7 +87,9 @@ Task<Credentials> vend(Call& call, const Addressed& table) {
   // Without the slash, the credentials for "sales" would cover "sales-eu".
   CO_TRY(FIRN_INVARIANT(session.table->prefix.empty() || session.table->prefix.ends_with('/')));
   CO_TRY(identity::check_derived(principal->session, session));
-  CO_TRY_LET(identity::TemporaryCredentials issued, co_await call.request.directory->issue(std::move(session)));
+  CO_TRY(co_await call.client.barrier());
+  CO_TRY_LET(identity::TemporaryCredentials issued,
+             co_await call.request.directory->issue_after_barrier(std::move(session)));
   co_return Credentials(std::move(issued));
 }
 

@@ -121,7 +121,8 @@ Task<std::uint64_t> count_namespaces(const Call& call) {
 
 /// Errc::quota_exceeded unless the warehouse has room for the namespace with these properties added.
 Task<> check_namespace_quota(const Call& call, Properties properties) {
-  CO_TRY_LET(const std::uint64_t quota, co_await gateway::read_quota(call.store, call.caller.warehouse.id));
+  CO_TRY_LET(const std::uint64_t quota,
+             co_await gateway::read_quota(call.store, call.caller.warehouse.id, call.caller.token()));
   if (quota == 0) co_return Unit{};
   auto stored = co_await iceberg::load_namespace(call.client, call.caller, call.name.levels);
   if (!stored && stored.code() != Errc::no_such_namespace) co_return stored.error();

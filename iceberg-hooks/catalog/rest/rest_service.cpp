@@ -282,7 +282,9 @@ Result<gateway::ServiceRoute> RestService::route(const gateway::ServiceRequest& 
 Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest& request,
                                                    const gateway::ServiceRoute& route) {
   const rest::Route& row = rest::kRoutes[route.index];
-  Call call{runtime_, store_, store_.metadata(), catalog_, *plans_, region_, request, row.action, s3_url_};
+  metadata::RequestClient& client = gateway::metadata_of(request);
+  Call call{runtime_, store_, client, catalog_, *plans_, region_, request, row.action, s3_url_};
+  call.caller.request_client = &client;
   if (route.is_public) co_return co_await row.handler(call);
 
   call.kind = rest::kind_of(row);

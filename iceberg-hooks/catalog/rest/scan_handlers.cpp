@@ -38,7 +38,7 @@ Task<ScanPage> plan_page(Call& call, const Loaded& loaded, const ScanRequest& re
   CO_TRY_LET(const ScanPlans::Turn turn, co_await call.plans.take_turn());
   CO_TRY_LET(const std::string location, key_prefix(call.caller.warehouse.name, loaded.document->location()));
   Unpaced control;
-  const FileReading reading{call.runtime, call.store, control, call.caller.warehouse};
+  const FileReading reading{call.runtime, call.store, control, call.caller.warehouse, call.caller.token()};
   const MayReadFile may_read = std::bind_front(check_read, std::cref(call), location);
   co_return co_await plan_scan_page(reading, *loaded.document->table, request, may_read);
 }

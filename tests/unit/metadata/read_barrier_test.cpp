@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "firn/base/metrics.h"
+#include "firn/metadata/entries.h"
+#include "firn/metadata/request_client.h"
 #include "machine.h"
 #include "server/barrier_wait.h"
 #include "test_cluster.h"
@@ -102,6 +104,54 @@ TEST(ReadBarrier, ATokenOfOneGroupDoesNotServeAnother) {
   EXPECT_EQ(cluster.run(cluster.client(2).find_object_after(token, first, "key", false)).code(), Errc::no_such_key);
   EXPECT_EQ(cluster.run(cluster.client(2).find_object_after(token, second, "key", false)).code(),
             Errc::durability_unavailable);
+}
+
+TEST(RequestClient, TakesOneBarrierForEachGroupUntilItsTokenExpires) {
+  TestCluster cluster(3);
+  cluster.options.groups = 2;
+  cluster.begin(3);
+  const BucketId first = cluster.run(cluster.client(1).create_bucket("first", "")).value().id;
+  const BucketId second = cluster.run(cluster.client(1).create_bucket("second", "")).value().id;
+  const Upload upload = cluster.run(cluster.client(1).create_upload(second, {.key = "key"})).value();
+  RequestClient request(cluster.client(2));
+  const auto barriers_of_reads = [&](BucketId bucket) {
+    const std::uint64_t before = barrier_waits();
+    const bool has_upload = bucket == second;
+    EXPECT_EQ(cluster.run(request.find_upload(bucket, "key", upload.id)).has_value(), has_upload);
+    EXPECT_EQ(cluster.run(request.list_parts(bucket, "key", upload.id, 0, 10)).has_value(), has_upload);
+    EXPECT_EQ(cluster.run(request.list_uploads({.bucket = bucket})).value().uploads.size(), has_upload ? 1U : 0U);
+    EXPECT_EQ(cluster.run(request.usage(bucket)).value().uploads, has_upload ? 1U : 0U);
+    EXPECT_EQ(cluster.run(request.find_object(bucket, "key", false)).code(), Errc::no_such_key);
+    EXPECT_TRUE(cluster.run(request.list_objects({.bucket = bucket})));
+    EXPECT_TRUE(cluster.run(request.read(GetEntry{.scope = bucket, .kind = "kind"})));
+    return barrier_waits() - before;
+  };
+  EXPECT_EQ(barriers_of_reads(first), 1U);
+  EXPECT_EQ(barriers_of_reads(second), 1U);
+  EXPECT_EQ(barriers_of_reads(first), 0U);
+  request.expire();
+  EXPECT_EQ(barriers_of_reads(second), 1U);
+  EXPECT_EQ(barriers_of_reads(first), 1U);
+}
+
+TEST(RequestClient, TakesANewBarrierAfterAnUnknownOutcome) {
+  TestCluster cluster(3);
+  cluster.options.patience = std::chrono::seconds(3);
+  cluster.begin(3);
+  const std::uint32_t follower = cluster.leader() % 3 + 1;
+  ASSERT_TRUE(cluster.wait_until([&] { return cluster.run(cluster.node(follower).raise_level()).has_value(); }));
+  const BucketId bucket = cluster.run(cluster.client(follower).create_bucket("bucket", "")).value().id;
+  const GetEntry query{.scope = bucket, .kind = "kind"};
+  ChangeEntries command{.scope = bucket};
+  command.changes.push_back({.action = EntryChange::Action::put, .kind = "kind"});
+  RequestClient request(cluster.client(follower));
+  ASSERT_FALSE(cluster.run(request.read(query)).value());
+
+  cluster.network().hold_proposals(NodeId{follower}, true);
+  ASSERT_EQ(cluster.run(request.execute(command)).code(), Errc::ambiguous);
+  const std::uint64_t before = barrier_waits();
+  EXPECT_TRUE(cluster.run(request.read(query)));
+  EXPECT_EQ(barrier_waits() - before, 1U);
 }
 
 TEST(ReadBarrier, SendsNoMessageToNodesWithoutAVote) {

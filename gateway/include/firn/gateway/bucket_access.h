@@ -47,10 +47,11 @@ struct BucketLabels {
 Task<BucketLabels> read_labels(objects::Store& store, BucketId bucket);
 
 /// The limit on the bytes of all versions of a bucket. 0: none.
-Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket);
+Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket, metadata::ReadToken token = {});
 Task<> write_quota(objects::Store& store, BucketId bucket, std::uint64_t bytes);
 /// Errc::quota_exceeded unless `bytes` more bytes fit. Reserves nothing.
-Task<> check_room(objects::Store& store, const metadata::Bucket& bucket, std::uint64_t bytes);
+Task<> check_room(objects::Store& store, const metadata::Bucket& bucket, std::uint64_t bytes,
+                  metadata::ReadToken token = {});
 
 /// The least that a version, a delete marker, an upload or a namespace counts as.
 inline constexpr std::uint64_t kRecordBytesMin = 64;

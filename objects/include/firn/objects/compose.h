@@ -28,6 +28,7 @@ struct ComposeRequest {
   std::string tail;  ///< Takes one slice, unless it is empty.
   metadata::Attributes attributes = {};
   metadata::Cause cause = {.kind = metadata::Cause::Kind::maintenance};
+  metadata::ReadToken token = {};  ///< For the bucket's default encryption.
 };
 
 /// The number of slices that the range adds to a composed object, or of encrypted runs if these are more.

@@ -5,6 +5,7 @@
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
 #include "firn/metadata/encryption.h"
+#include "firn/metadata/groups.h"
 
 namespace firn::objects {
 
@@ -21,6 +22,6 @@ Result<> check_customer_key(const metadata::Encryption& stored, std::string_view
 Result<> check_customer_key_of_upload(const metadata::Encryption& upload, std::string_view customer_key);
 
 /// The encryption of the bucket's new objects that ask for none. Errc::no_such_bucket.
-Task<metadata::Encryption> default_encryption(Store& store, BucketId bucket);
+Task<metadata::Encryption> default_encryption(Store& store, BucketId bucket, metadata::ReadToken token = {});
 
 }  // namespace firn::objects

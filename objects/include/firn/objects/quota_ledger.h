@@ -8,6 +8,7 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
+#include "firn/metadata/client.h"
 
 namespace firn::objects {
 
@@ -44,7 +45,8 @@ class QuotaLedger : public std::enable_shared_from_this<QuotaLedger> {
   explicit QuotaLedger(BucketId bucket) : bucket_(bucket) {}
 
   /// Errc::quota_exceeded.
-  Task<Reservation> reserve(Store& store, std::uint64_t quota_bytes, std::uint64_t bytes, Write write);
+  Task<Reservation> reserve(Store& store, std::uint64_t quota_bytes, std::uint64_t bytes, Write write,
+                            metadata::ReadToken token = {});
 
   /// The warehouse's namespaces at the last count, plus those that this node has created since. 0: not counted yet.
   std::atomic<std::uint64_t>& namespaces() { return namespaces_; }
@@ -54,7 +56,7 @@ class QuotaLedger : public std::enable_shared_from_this<QuotaLedger> {
 
   /// The bytes of the parts, if the last count is recent, and is still exact or leaves them within `room_bytes`.
   /// Otherwise counts them.
-  Task<std::uint64_t> part_bytes(Store& store, std::uint64_t room_bytes, std::uint64_t uploads);
+  Task<std::uint64_t> part_bytes(metadata::Client& client, std::uint64_t room_bytes, std::uint64_t uploads);
 
   const BucketId bucket_;
   std::atomic<std::uint64_t> namespaces_ = 0;

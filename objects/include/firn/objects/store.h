@@ -44,7 +44,8 @@ struct PutRequest {
   metadata::Attributes attributes;
   Integrity integrity;
   metadata::Cause cause = {};
-  std::string customer_key = {};  ///< SSE-C: the 32 bytes.
+  std::string customer_key = {};   ///< SSE-C: the 32 bytes.
+  metadata::ReadToken token = {};  ///< For the bucket's default encryption.
 };
 struct PutResult {
   metadata::Committed committed;
@@ -62,6 +63,7 @@ struct CopySource {
   SourceCheck check;                                ///< May be empty.
   std::optional<metadata::VersionId> version = {};  ///< Unset: the current one.
   std::string customer_key = {};
+  metadata::ReadToken token = {};  ///< For the reads of the copy's first attempt.
 };
 struct CopyRequest {
   CopySource source;
@@ -205,7 +207,7 @@ class Store {
   Task<metadata::ListPage> list(metadata::ListQuery query);
 
   // Multipart uploads.
-  Task<metadata::Upload> create_upload(BucketId bucket, metadata::Upload upload);
+  Task<metadata::Upload> create_upload(BucketId bucket, metadata::Upload upload, metadata::ReadToken token = {});
   Task<metadata::Upload> find_upload(BucketId bucket, std::string_view key, const Uuid& upload);
   Task<metadata::Part> put_part(PartRequest request, BodySource& body);
   Task<metadata::Part> copy_part(PartCopyRequest request);

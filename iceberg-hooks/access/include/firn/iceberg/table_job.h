@@ -51,7 +51,8 @@ struct FileReading {
   Runtime& runtime;
   objects::Store& store;
   JobControl& control;
-  metadata::Bucket bucket;  ///< Holds the table's location. No other bucket is read or written.
+  metadata::Bucket bucket;         ///< Holds the table's location. No other bucket is read or written.
+  metadata::ReadToken token = {};  ///< Empty for a job.
 };
 
 /// One run of a maintenance job on one table. The scheduler runs one job of a table at a time, and none on a table

@@ -8,6 +8,10 @@
 #include "firn/base/result.h"
 #include "firn/metadata/catalog.h"
 
+namespace firn::metadata {
+class RequestClient;
+}
+
 namespace firn::iceberg {
 
 /// An S3 action on a key of the warehouse.
@@ -34,10 +38,17 @@ struct Caller {
   std::string client = {};
   /// The request, for the journal and events.
   metadata::Cause cause = {};
+  /// The request's client, whose reads share its barrier. Null for Firn itself: each read then takes a barrier.
+  metadata::RequestClient* request_client = nullptr;
 
   /// Whether the caller is one of Firn's own table jobs. Only those have a fence.
   bool is_own_job() const { return fence.has_value(); }
   Task<> may(KeyUse use) const;
+  /// The request's client, or else `plain`.
+  metadata::Client& client_or(metadata::Client& plain) const;
+  metadata::ReadToken token() const;
+  /// Makes the next read take a new barrier. Call it after waiting for another node.
+  void expire_token() const;
 };
 
 /// The names joined by dots, as clients show them.

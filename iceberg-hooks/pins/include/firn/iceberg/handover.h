@@ -52,6 +52,8 @@ class Handover {
 
 /// The writer's side, after its commit. If a job is ready, waits until it has committed or for a bounded time. Returns
 /// whether the table may have changed. `deletes`: the commit was a delete or an overwrite.
-Task<bool> offer_handover(metadata::Client& client, BucketId bucket, metadata::TableId table, bool deletes);
+/// `token` serves the first read only.
+Task<bool> offer_handover(metadata::Client& client, BucketId bucket, metadata::TableId table, bool deletes,
+                          metadata::ReadToken token = {});
 
 }  // namespace firn::iceberg

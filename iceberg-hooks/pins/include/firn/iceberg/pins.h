@@ -37,6 +37,7 @@ class Pins {
     std::function<Task<>(std::string_view key)> may_read;
     /// Then called to ask whether it is pinned. Manifests and their lists have an `order`. May be empty.
     std::function<Task<bool>(const metadata::PinnedFile&)> may_pin = {};
+    metadata::ReadToken token = {};  ///< For reading the manifests and their lists.
   };
   /// Completes `change`, whose `action` and `id` are set: appends to `pins` the files that become reachable, or pins
   /// them ahead if there are more than 100, and sets `unsettle`, `expected_releases` and `settles`. The caller adds

@@ -123,6 +123,8 @@ class Directory {
   /// Seals a session, whose times the caller has set. Stores nothing, except the token key at first use.
   /// Errc::malformed_policy, packed_policy_too_large.
   Task<TemporaryCredentials> issue(Session session);
+  /// The same for a caller that has just passed a barrier of group 0.
+  Task<TemporaryCredentials> issue_after_barrier(Session session);
 
   /// Remembers until its expiry that the session has ended, at this site. Errc::feature_level_required.
   Task<> sign_out(SignIn sign_in);
