@@ -140,8 +140,9 @@ def test_headers_and_parameters_cannot_pose_as_condition_keys(server, filled, ke
 
 
 def test_the_signature_and_the_connection_are_conditions(server, filled):
+    secure = "true" if server.scheme == "https" else "false"
     user = make_user(server, allow("s3:GetObject", Condition={
-        "IpAddress": {"aws:SourceIp": "127.0.0.0/8"}, "Bool": {"aws:SecureTransport": "false"},
+        "IpAddress": {"aws:SourceIp": "127.0.0.0/8"}, "Bool": {"aws:SecureTransport": secure},
         "NumericLessThan": {"s3:signatureAge": 600_000}, "DateGreaterThan": {"aws:CurrentTime": "2020-01-01T00:00:00Z"},
         "StringEquals": {"s3:authType": "REST-QUERY-STRING", "s3:signatureversion": "AWS4-HMAC-SHA256",
                          "aws:Referer": "page", "s3:ResourceAccount": DEFAULT_ACCOUNT}}))
@@ -373,8 +374,8 @@ def test_a_batch_deletion_by_entity_tag_needs_the_right_to_read(server, s3, fill
     assert [each["Key"] for each in result["Deleted"]] == ["closed/a"]
 
 
-def test_only_the_root_replicates_a_bucket_whose_objects_may_have_other_owners(server, s3, bucket):
-    user = make_user(server, allow("*"))
+def test_only_the_root_replicates_a_bucket_whose_objects_may_have_other_owners(server, bucket):
+    s3, user = server.administrator.client(), make_user(server, allow("*"))
     rule = {"Status": "Enabled", "Prefix": "", "Destination": {"Bucket": "arn:aws:s3:::none"}}
     request = {"Bucket": bucket, "ReplicationConfiguration": {"Role": "none", "Rules": [rule]}}
     assert error_code(user.s3.put_bucket_replication, **request) != DENIED
