@@ -62,7 +62,7 @@ def await_waiting(admin, table):
     admin.policy(table.full_name, compaction="default")
     s3 = admin.server.client()
     wait_for(lambda: any("/metadata/firn-" in each["Key"]
-                         for each in s3.list_objects_v2(Bucket=table.warehouse)["Contents"]))
+                         for each in s3.list_objects_v2(Bucket=table.warehouse, Prefix="db/")["Contents"]))
 
 
 def commit_until_compacted(table, first):

@@ -192,7 +192,7 @@ def test_oauth2_paging_and_nested_namespaces_against_firn_s_own_endpoint(server,
         rest.create_table(table)
     rest.ok("POST", f"namespaces/{urllib.parse.quote(chr(31).join(['db', 'a b+c', 'ü.x']))}/tables",
             {"name": "t/1", "schema": rest.metadata("a")["schemas"][0]})
-    proxy = make_proxy(forward_to(server.port))
+    proxy = make_proxy(forward_to(server.port, server.ca_file))
 
     def with_small_pages(request):
         request.target = request.target.replace("pageSize=1000", "pageSize=1")

@@ -52,7 +52,7 @@ def exists(rest, name="t", namespace="db"):
 
 @pytest.fixture
 def proxy(server):
-    with contextlib.closing(CatalogProxy(forward_to(server.port))) as started:
+    with contextlib.closing(CatalogProxy(forward_to(server.port, server.ca_file))) as started:
         yield started
 
 
