@@ -74,3 +74,9 @@ def test_a_restart_of_each_node_in_turn_fails_no_request_of_pyiceberg(make_site,
     appends, scans, loads = engines.done
     assert engines.scan(engines.catalogs[0]) == list(range(ROWS * appends))
     print(f"{appends} appends, {scans} scans and {loads} loads without a failure")
+
+    # A node that closes its port without notice needs `option redispatch 1`.
+    leader = site.cluster.leader()
+    next(node for node in site.cluster.nodes if node is not leader).kill()
+    for _ in range(8):
+        engines.load(engines.catalogs[0])
