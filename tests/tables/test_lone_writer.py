@@ -98,7 +98,7 @@ def test_a_job_that_waits_says_so(server, monkeypatch):
     assert wait_for(lambda: (admin.show(table.full_name)["running"] or {}).get("waiting_for")) == reason
     assert admin.show(table.full_name)["jobs"]["compact"]["status"] == f"Waiting for {reason}."
     shown = firn.text("table", "show", table.full_name)
-    assert f"Waiting       automatic compact, for {reason}" in shown and "Running" not in shown
+    assert re.search(rf"Waiting       automatic compact( on node \d)?, for {reason}", shown) and "Running" not in shown
     assert re.search(f" waiting .* Waiting for {reason}", firn.text("table", "list", table.warehouse))
     commit_until_compacted(table, 120)
     wait_for(lambda: "waiting" not in firn.text("table", "list", table.warehouse).lower())
