@@ -103,6 +103,7 @@ def test_an_invalid_export_changes_nothing(server):
 
 
 def test_an_import_needs_its_right_and_only_the_root_gets_root_keys(server, bucket):
+    server = server.administrator
     admin, key = MinioAdmin(server), unique("key")
     plain, administrator = admin.add_user("readwrite"), admin.add_user(admin.add_policy(allow("*")))
     promotion = archive(users={plain.name: user()}, user_mappings={plain.name: {"policy": "consoleAdmin"}})

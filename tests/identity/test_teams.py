@@ -107,7 +107,8 @@ def test_a_grant_gives_no_say_over_another_accounts_bucket(server):
     bucket, user = unique("theirs"), make_user(server)
     make_account(server).s3.create_bucket(Bucket=bucket)
     assert "another account" in Firn(server).text("grant", "admin", bucket, "--user", user.name)
-    assert (expire(user, team_table(server, bucket)), admin_call(user, "GET", "usage", bucket=bucket)[0]) == (403, 403)
+    table = team_table(server.administrator, bucket)
+    assert (expire(user, table), admin_call(user, "GET", "usage", bucket=bucket)[0]) == (403, 403)
 
 
 def test_nobody_grants_more_than_they_hold(server, bucket, table, group):
