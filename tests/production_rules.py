@@ -30,7 +30,7 @@ RULES = {
     "smoke": "belongs to the short selection, which --smoke runs",
 }
 TABLE_FOLDERS = ("tables", "engines")
-PROFILE_FIXTURES = ("server", "server_with_keys", "production", "make_site")
+PROFILE_FIXTURES = ("server", "server_with_keys", "production", "make_production_site")
 RULES_OF_TEST = pytest.StashKey[dict]()
 SITE = pytest.StashKey[ProductionSite]()
 
@@ -140,7 +140,7 @@ def production(request, tmp_path_factory, private_ca):
 
 
 @pytest.fixture
-def make_site(request, tmp_path, private_ca):
+def make_production_site(request, tmp_path, private_ca):
     """Starts a site of the test's own, for a test that needs other settings or stops nodes."""
     made = []
 

@@ -407,8 +407,8 @@ def west(tmp_path, private_ca):
         shutil.rmtree(site.root, ignore_errors=True)
 
 
-def test_site_commands(make_site, west, private_ca, tmp_path):
-    east = make_site("east", node_authority=Authority(tmp_path / "east-ca", "east"))
+def test_site_commands(make_production_site, west, private_ca, tmp_path):
+    east = make_production_site("east", node_authority=Authority(tmp_path / "east-ca", "east"))
     values = {"east": east.administrator.endpoint, "west": west.administrator.endpoint, "ca": private_ca.file,
               "key": east.user.access_key}
     run_script(with_remote_key(east), "writer", **values)
@@ -417,8 +417,8 @@ def test_site_commands(make_site, west, private_ca, tmp_path):
     run_script(east.firn, "replica of a lost writer")
 
 
-def test_a_node_is_drained_and_retired(make_site, tmp_path):
-    shrinking = make_site(node_authority=Authority(tmp_path / "ca", "nodes"))
+def test_a_node_is_drained_and_retired(make_production_site, tmp_path):
+    shrinking = make_production_site(node_authority=Authority(tmp_path / "ca", "nodes"))
     run_script(shrinking.firn, "shrinking")
     survivor = shrinking.cluster.nodes[0].client()
     assert survivor.get_object(Bucket="neighbour", Key="secret")["Body"].read() == b"the neighbour's"

@@ -52,10 +52,10 @@ class Engines(ClientThreads):
             raise self.faults[0]
 
 
-def test_a_restart_of_each_node_in_turn_fails_no_request_of_pyiceberg(make_site, monkeypatch):
+def test_a_restart_of_each_node_in_turn_fails_no_request_of_pyiceberg(make_production_site, monkeypatch):
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
     setting, value = re.search(r"`(FIRN_STOP_WAIT)=(\w+)`", proxies.MANUAL.read_text()).groups()
-    site = make_site(environment={"FIRN_TABLE_MAINTENANCE": "", setting: value})
+    site = make_production_site(environment={"FIRN_TABLE_MAINTENANCE": "", setting: value})
     warehouse = site.make_bucket()
     site.add_neighbour(warehouse)
     site.grant("write", f"{warehouse}/db")

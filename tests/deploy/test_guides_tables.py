@@ -78,7 +78,7 @@ def start_server(request, is_production, own_network, make_server):  # noqa: F81
     def start(name="data", **environment):
         environment = {"FIRN_TABLE_MAINTENANCE": "", "FIRN_DEFAULT_BUCKETS": "lake"} | environment
         if is_production and name == "data":
-            return prepare_site(request.getfixturevalue("make_site")(environment=environment))
+            return prepare_site(request.getfixturevalue("make_production_site")(environment=environment))
         return make_server(name, environment=environment).start()
 
     return start

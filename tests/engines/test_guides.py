@@ -21,13 +21,13 @@ CATALOG = "from_the_guide"
 
 
 @pytest.fixture
-def store(request, make_site):
+def store(request, make_production_site):
     """A server with the bucket `lake` and automatic maintenance. The reader has its root key."""
     if not request.config.getoption("--production"):
         server = request.getfixturevalue("default_server")
         Firn(server).text("bucket", "create", "lake")
         return server
-    site = make_site(environment={"FIRN_TABLE_MAINTENANCE": ""})
+    site = make_production_site(environment={"FIRN_TABLE_MAINTENANCE": ""})
     site.add_neighbour(site.make_bucket("lake"))
     return site.administrator
 

@@ -281,8 +281,8 @@ def test_spark_uses_metadata_tables_and_a_branch_with_a_grant_for_one_table(conn
 
 
 @pytest.mark.usefixtures("own_network")  # Polars turns to AWS's address if the settings do not reach it.
-def test_polars_reads_and_writes(make_site, tmp_path):
-    site = make_site()
+def test_polars_reads_and_writes(make_production_site, tmp_path):
+    site = make_production_site()
     site.grant("write", f"{site.make_bucket('lake')}/db")
     settings = ManualSettings(site.client_side, site.user.access_key, site.user.secret_key, "lake", "lake")
     create = """

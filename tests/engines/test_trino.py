@@ -81,13 +81,13 @@ def data_files(s3):
 
 
 @pytest.fixture
-def lake(request, make_server, make_site):
+def lake(request, make_server, make_production_site):
     """A server with BUCKET, and its nodes. Under the production profile, its key may only write objects there."""
     if not request.config.getoption("--production"):
         server = make_server().start()
         server.client(retries=5).create_bucket(Bucket=BUCKET)
         return server, [server]
-    site = make_site()
+    site = make_production_site()
     site.grant("write", f"s3://{site.make_bucket(BUCKET, managed=False)}/")
     return site.client_side, site.cluster.nodes
 

@@ -17,12 +17,12 @@ MODULE_SITES = []
 class LaterSite(Front):
     """Takes settings like a server. `start` starts a site with them, and makes this the site's `client_side`."""
 
-    def __init__(self, make_site, root, **options):
+    def __init__(self, make_production_site, root, **options):
         FirnServer.__init__(self, root, **options)
-        self.make_site = make_site
+        self.make_production_site = make_production_site
 
     def start(self):
-        site = self.make_site(self.root.name, flags=self.flags, environment=self.environment)
+        site = self.make_production_site(self.root.name, flags=self.flags, environment=self.environment)
         vars(self).update(vars(site.client_side))
         return self
 
@@ -84,8 +84,8 @@ def rights_at_module_sites(request):
 def make_server(request, make_server, tmp_path):
     if "own_site" not in request.node.stash.get(RULES_OF_TEST, {}):
         return make_server
-    make_site = request.getfixturevalue("make_site")
-    return lambda name="data", **options: LaterSite(make_site, tmp_path / name, **options)
+    make_production_site = request.getfixturevalue("make_production_site")
+    return lambda name="data", **options: LaterSite(make_production_site, tmp_path / name, **options)
 
 
 @pytest.fixture(scope="module")
