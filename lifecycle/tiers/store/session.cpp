@@ -14,7 +14,8 @@
 namespace firn::tiers {
 namespace {
 
-constexpr std::size_t kReadConnections = 32;
+/// The restores of each metadata group take up to 16, and clients need the rest.
+constexpr std::size_t kReadConnections = kTransfersInFlightMax;
 /// For the uploads' window and the deletions'.
 constexpr std::size_t kWriteConnections = 2 * kTransfersInFlightMax;
 constexpr std::size_t kWaitingMax = 1024;
