@@ -79,3 +79,31 @@ def test_only_the_markers_of_data_files_overtake_each_other(source, remote, prox
     release.set()
     link.settle()
     assert arrived[-2:] == ["t/_delta_log/0.json", "t/part-0"]
+
+
+def test_a_marker_waits_until_the_upload_of_its_key_cannot_be_repeated(source, remote, proxy):
+    """The progress cannot be saved past `slow`, so a crash would upload `brief` again after its deletion."""
+    link = Link(source, remote, url=proxy.url).configure()
+    written, release, deleted = threading.Event(), threading.Event(), []
+
+    def script(request):
+        if not written.is_set():
+            return s3_error(500, "InternalError")
+        if request.path.endswith("/slow"):
+            release.wait(50)
+        if request.method == "DELETE":
+            deleted.append(request.path.rpartition("/")[2])
+        return None
+
+    proxy.script = script
+    link.put("first")
+    link.wait_for(lambda row: row["last_error"])
+    delete(link, "slow")
+    link.put("brief")
+    delete(link, "brief", "old")
+    written.set()
+    eventually(lambda: "old" in deleted)
+    assert deleted == ["old"]
+    release.set()
+    link.settle()
+    assert deleted == ["old", "slow", "brief"]

@@ -82,10 +82,13 @@ std::size_t Batch::finished_prefix() const {
   return count;
 }
 
-/// After a crash, unsaved items are sent again. An old commit file must not return once its data files are deleted.
+/// After a crash, unsaved items are sent again. A deleted object must not return, nor an old commit file once its data
+/// files are deleted.
 bool Batch::needs_save_before(std::size_t index) const {
-  const Item& item = items_[index];
-  return is_marker(item) && std::ranges::any_of(items_.subspan(saved_, index - saved_), writes_commit_file);
+  if (!is_marker(items_[index])) return false;
+  const Item* const same_key = same_key_[index];
+  if (same_key != nullptr && !is_marker(*same_key) && same_key >= items_.data() + saved_) return true;
+  return std::ranges::any_of(items_.subspan(saved_, index - saved_), writes_commit_file);
 }
 
 bool Batch::should_save() const {
