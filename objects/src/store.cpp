@@ -5,7 +5,6 @@
 
 #include "firn/metadata/catch_up.h"
 #include "firn/metadata/entry_value.h"
-#include "firn/metadata/request_client.h"
 #include "firn/metadata/sites.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/settings_cache.h"
@@ -104,8 +103,8 @@ Task<metadata::Bucket> Store::find_bucket(std::string_view name, metadata::ReadT
   const auto now = std::chrono::steady_clock::now();
   const CompleteReplica known = complete_replica_slot(bucket->id);
   if (known.store == this && known.bucket == bucket->id && now < known.until) co_return bucket;
-  metadata::RequestClient client(metadata_, token != nullptr ? *token : metadata::ReadToken());
-  CO_TRY_LET(const bool incomplete, co_await metadata::is_incomplete(client, bucket->id));
+  // The result is cached from `now` on, so it needs a barrier that begins after `now`.
+  CO_TRY_LET(const bool incomplete, co_await metadata::is_incomplete(metadata_, bucket->id));
   if (incomplete) co_return Errc::replica_not_ready;
   complete_replica_slot(bucket->id) = {this, bucket->id, now + metadata::kCatchUpDelay / 2};
   co_return bucket;
