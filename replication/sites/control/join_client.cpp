@@ -44,7 +44,7 @@ std::string element(std::string_view xml, std::string_view name) {
   xml.remove_prefix(start + open.size());
   std::string text(xml.substr(0, std::min(xml.find('<'), kMessageBytesMax)));
   for (const auto& [entity, character] :
-       {std::pair{"&apos;", "'"}, {"&quot;", "\""}, {"&lt;", "<"}, {"&gt;", ">"}, {"&amp;", "&"}}) {
+       {std::pair{"&apos;", "'"}, {"&#39;", "'"}, {"&quot;", "\""}, {"&lt;", "<"}, {"&gt;", ">"}, {"&amp;", "&"}}) {
     for (std::size_t at = 0; (at = text.find(entity, at)) != std::string::npos; ++at) {
       text.replace(at, std::string_view(entity).size(), character);
     }
