@@ -80,7 +80,7 @@ def test_an_engine_needs_no_s3_keys_and_stays_within_its_tables(engine_of, serve
     # The root makes one table of the user name a file of another, and another write outside its location.
     [task] = catalog.load_table("db.secret").scan().plan_files()
     catalog.create_table("db.my_link", schema=rows(1).schema).add_files([task.file.file_path])
-    catalog.create_table("db.my_outside", schema=rows(1).schema, properties={"write.data.path": f"s3://{bucket}/hr"})
+    catalog.create_table("db.my_outside", schema=rows(1).schema, properties={"write.data.path": f"s3://{bucket}/pay"})
     for statement in ("select note from {db}.secret", "select note from {db}.my_link",
                       "insert into {db}.shared select * from {db}.mine",
                       "insert into {db}.my_outside select * from {db}.mine"):
@@ -89,7 +89,7 @@ def test_an_engine_needs_no_s3_keys_and_stays_within_its_tables(engine_of, serve
         causes = getattr(caught.value, "failure_info", "")  # Trino's message leaves them out.
         assert re.search(DENIED, f"{caught.value} {causes}"), statement
     assert len(catalog.load_table("db.shared").scan().to_arrow()) == 10
-    assert s3.list_objects_v2(Bucket=bucket, Prefix="hr")["KeyCount"] == 0
+    assert s3.list_objects_v2(Bucket=bucket, Prefix="pay")["KeyCount"] == 0
 
     engine.run("drop table {db}.mine" + " purge" * isinstance(engine, table_engines.Spark))
     wait_for(lambda: not any(entry["Key"].endswith(".parquet") for entry in
