@@ -2,7 +2,6 @@
 
 import pytest
 
-from harness import encryption
 from harness.compaction import check_snapshot, ids, large_files, new_table, small_files
 from harness.encryption import WRITE, kms, mode_of, set_default
 from harness.manifest_schemas import DATA
