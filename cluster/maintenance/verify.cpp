@@ -35,6 +35,16 @@ Task<erasure::ShardMask> bad_shards(const Clients& clients, const metadata::Degr
   co_return needed[0] ? (erasure::ShardMask{1} << shards) - 1 : 0;
 }
 
+/// The shards that are moving away from a drive that is out. An extent may still have them there.
+erasure::ShardMask shards_with_source_out(const volume::ClusterMap& map, const volume::StripeSet& set) {
+  erasure::ShardMask out = 0;
+  for (const volume::Move& move : set.moves) {
+    const auto source = set.moves_from(move.shard);
+    if (source && !map.is_in(*source)) out |= erasure::ShardMask{1} << move.shard;
+  }
+  return out;
+}
+
 /// Cross-checks one extent's shards and queues bad ones for repair. Shards on a drive that is out are not queued, or
 /// the entire drive would be rebuilt when it returns.
 Task<> verify_extent(const Clients& clients, metadata::DegradedExtent extent, ExtentsVerified& verified) {
@@ -45,7 +55,7 @@ Task<> verify_extent(const Clients& clients, metadata::DegradedExtent extent, Ex
   CO_TRY_LET(const auto bad, co_await bad_shards(clients, extent, shards));
   ++verified.extents;
   verified.bytes += extent.extent_bytes;
-  const erasure::ShardMask out = map->shards_out(*set);
+  const erasure::ShardMask out = map->shards_out(*set) | (bad & shards_with_source_out(*map, *set));
   const erasure::ShardMask damaged = bad & ~out;
   verified.short_of_a_drive += out != 0 ? 1 : 0;
   if (shards - std::popcount(bad) < set->shape.data) {
