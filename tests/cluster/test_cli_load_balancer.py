@@ -343,6 +343,22 @@ def test_attach_shows_the_last_run_of_any_node(site):
         site.s3.put_object(Bucket="neighbour", Key=f"more-{node.number}", Body=b"")
         last = Firn(node).json("verify")
         assert site.firn.json("verify", "--attach") == last
+    assert "This run began at 20" in site.firn.run("verify", "--attach").stderr
+
+
+def test_a_job_is_not_reported_as_absent_without_the_right_to_find_it(site):
+    user = make_user(site.administrator, allow(["firn:*Import", "firn:GetJob"]))
+    firn = Firn(site.administrator, {"FIRN_ROOT_USER": user.access_key, "FIRN_ROOT_PASSWORD": user.secret_key})
+    for words in (("import", "--cancel"), ("import", "--status"), ("verify", "--attach")):
+        assert "firn:ListJobs" in firn.refused(*words)
+
+
+def test_an_older_run_is_not_shown_while_a_node_is_down(make_production_site):
+    site = make_production_site()
+    Firn(site.cluster.nodes[0]).text("verify")
+    site.cluster.nodes[3].stop()
+    assert "The job may be on a node that could not be asked" in site.firn.run("verify", "--attach").stderr
+    assert site.firn.json("verify")["problems"] == 0
 
 
 def test_a_backup_is_downloaded_from_the_node_that_made_it(site):

@@ -33,6 +33,11 @@ class ScriptedHandler(http.server.BaseHTTPRequestHandler):
 
     do_GET = do_PUT = do_DELETE = respond
 
+    def do_POST(self):
+        """As a node of release 0.4.0, which does not name itself."""
+        self.server.requests.append(self)
+        self.wfile.write(OK)
+
 
 class ScriptedServer(http.server.ThreadingHTTPServer):
     """Sends the same bytes in response to every request. `firn` is a client for it."""
@@ -108,7 +113,8 @@ def test_the_address_rule_of_the_server_does_not_apply(serve):
     (b"", ": end of stream"),
     (OK[:-1], ": partial message"),
     (b"SSH-2.0-other\r\n", ": bad version"),
-    (b"HTTP/1.1 503 Busy\r\nContent-Length: 0\r\n\r\n", "status 503; check that the endpoint is a Firn server"),
+    (b"HTTP/1.1 503 Busy\r\nContent-Length: 0\r\n\r\n",
+     "status 503; check that the endpoint is a Firn server, or that its load balancer has a ready node"),
     (b"HTTP/1.1 307 Moved\r\nLocation: /other\r\nContent-Length: 0\r\n\r\n",
      "status 307; check that the endpoint is a Firn server"),
 ], ids=["reset", "closed", "truncated", "not-http", "busy", "redirect"])
@@ -117,6 +123,14 @@ def test_a_failed_request_is_explained_and_not_repeated(serve, response, message
     done = ask(server)
     assert (done.returncode, len(server.requests)) == (1, 1)
     assert done.stderr.endswith(message + "\n")
+
+
+def test_a_job_that_an_earlier_release_has_started_is_not_started_again(serve):
+    body = b'{"state":"never","served_by":{"node":1,"address":"127.0.0.1:1"}}'
+    server = serve(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+    done = server.firn.run("verify")
+    assert done.returncode == 1 and "use the --endpoint of one node" in done.stderr
+    assert [request.command for request in server.requests].count("POST") == 1
 
 
 def test_a_reset_under_tls_is_reported_as_a_reset(serve, authority):

@@ -61,6 +61,11 @@ std::optional<Result<outbound::Response>> repeat_until_directed(const AdminClien
     const bool is_anonymous =
         response->status < kFirstFailure && response->body.find("\"served_by\":") == std::string::npos;
     if (response->status != kMisdirected && !is_anonymous) return response;
+    if (is_anonymous && request.method != "GET") {
+      return client_error(Errc::io_error,
+                          "a node of an earlier release has executed the request, and firn cannot follow it through a "
+                          "load balancer. Until all nodes are upgraded, use the --endpoint of one node.");
+    }
     others.insert(is_anonymous ? "" : response->body);
   } while (++attempts < kAttemptsPerNode * others.size());
   return std::nullopt;
@@ -112,11 +117,15 @@ Result<outbound::Response> AdminClient::send_to_node(const outbound::UnsignedReq
     pin_->prefers_address = true;
     return direct;
   }
-  if (!prefers_address) return direct;
-  auto response = repeat_until_directed(pin_->endpoint, request);
-  if (!response || !*response) return direct;
-  pin_->prefers_address = false;
-  return *std::move(response);
+  if (prefers_address) {
+    if (auto response = repeat_until_directed(pin_->endpoint, request)) {
+      if (*response) pin_->prefers_address = false;
+      if (*response || request.method != "GET") return *std::move(response);
+    }
+  }
+  if (direct) return direct;
+  return followed_by(direct.error(), "Node " + std::to_string(pin_->node.load()) + " is not reachable through " +
+                                         pin_->endpoint.url() + " either.");
 }
 
 Result<boost::json::object> AdminClient::call(const std::string& method, const std::string& path, Parameters parameters,
@@ -178,8 +187,10 @@ Result<Credential> exchange_web_token(const HttpClient& http, const WebToken& we
 Errc code_of_status(unsigned status) { return status == 404 ? Errc::not_found : code_of(status); }
 
 Error unexpected_status(unsigned status) {
+  const bool is_from_proxy = status >= 502 && status <= 504;
   return client_error(Errc::io_error, "unexpected HTTP status " + std::to_string(status) +
-                                          "; check that the endpoint is a Firn server");
+                                          "; check that the endpoint is a Firn server" +
+                                          (is_from_proxy ? ", or that its load balancer has a ready node" : ""));
 }
 
 bool Outage::gives_up(const Result<boost::json::object>& response) {

@@ -1,7 +1,9 @@
 #include "peers.h"
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include <ctime>
 #include <future>
 #include <utility>
 
@@ -30,19 +32,28 @@ std::vector<PeerResponse> ask_peers(const AdminClient& server, const object& job
   return responses;
 }
 
-AdminClient node_of_job(const AdminClient& server, const std::string& path) {
+Result<AdminClient> node_of_job(const AdminClient& server, const std::string& path, JobUse use) {
   const auto rank = [](const object& job) {
     return std::pair(text_at(job, "state") == "running", number_in(job, "started_unix_ms"));
   };
   AdminClient found = server.pinned();
   const auto own = found.call("GET", path, {});
-  if (!own || !found.is_load_balanced(path)) return found;
-  const object jobs = found.call("GET", "jobs", {}).value_or({});
+  if (!own || rank(*own).first || !found.is_load_balanced(path)) return found;
+  const auto jobs = found.call("GET", "jobs", {});
+  Result<> is_complete = jobs ? Result<>() : jobs.error();
   auto best = rank(*own);
-  for (const PeerResponse& peer : ask_peers(found, jobs, path)) {
+  for (const PeerResponse& peer : ask_peers(found, jobs.value_or({}), path)) {
+    if (!peer.response) is_complete = peer.response.error();
     if (!peer.response || rank(*peer.response) <= best) continue;
     best = rank(*peer.response);
     found = peer.client;
+  }
+  const auto [is_running, started_unix_ms] = best;
+  if (is_running || use == JobUse::start) return found;
+  if (!is_complete) return followed_by(is_complete.error(), "The job may be on a node that could not be asked.");
+  if (started_unix_ms != 0) {
+    const auto started = fmt::gmtime(static_cast<std::time_t>(started_unix_ms / 1000));
+    fmt::print(stderr, "This run began at {:%F %T} UTC. A later one is lost if its node has restarted.\n", started);
   }
   return found;
 }

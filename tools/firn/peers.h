@@ -25,9 +25,12 @@ AdminClient at_peer(const AdminClient& server, const boost::json::object& peer);
 std::vector<PeerResponse> ask_peers(const AdminClient& server, const boost::json::object& jobs,
                                     const std::string& path);
 
+enum class JobUse : bool { start, follow };
+
 /// The client for a job whose state is at GET `path`. It is pinned to the node at the endpoint. Behind a load balancer,
-/// it is pinned to the node that runs the job, or else ran it last.
-AdminClient node_of_job(const AdminClient& server, const std::string& path);
+/// it is pinned to the node that runs the job, or else ran it last. To follow a job that is not running, all nodes must
+/// respond, and standard error gets the time of that run.
+Result<AdminClient> node_of_job(const AdminClient& server, const std::string& path, JobUse use);
 
 /// Finds the other node whose response to GET `path` has a `state` other than `absent`, and prefers one that is
 /// running. Returns `node`, `endpoint` and `state`, or nothing.

@@ -146,7 +146,7 @@ Result<object> request_import(const Arguments& arguments, const Environment& env
   if (int{shows} + int{cancels} + int{starts} != 1) return usage("give exactly one of --url, --status and --cancel");
   TRY_LET(const AdminClient endpoint, connect(arguments, environment));
   // A repeated command must find its import, and not start a second one on another node.
-  const AdminClient server = node_of_job(endpoint, "imports");
+  TRY_LET(const AdminClient server, node_of_job(endpoint, "imports", starts ? JobUse::start : JobUse::follow));
   if (!starts) return show_or_cancel(server, cancels);
   TRY_LET(const object body, start_body(arguments, environment));
   TRY_LET(object started, server.call("POST", "imports", {}, boost::json::serialize(body)));

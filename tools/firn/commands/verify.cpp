@@ -61,7 +61,7 @@ Result<boost::json::object> run_check(const Arguments& arguments, const Environm
                                       const std::string& name, const std::string& verb) {
   TRY_LET(const AdminClient endpoint, connect(arguments, environment));
   const bool attaches = arguments.flag("--attach");
-  const AdminClient server = attaches ? node_of_job(endpoint, "jobs/" + name) : endpoint.pinned();
+  TRY_LET(const AdminClient server, node_of_job(endpoint, "jobs/" + name, attaches ? JobUse::follow : JobUse::start));
   Progress progress(server.terminal(), verb, continues_on_server(name));
   return run_job(server, {.name = name, .attach = attaches}, [&](const boost::json::object& now) {
     progress.update(activity_of(text_at(now, "phase") == "metadata" ? verb + " the metadata" : verb, now));
