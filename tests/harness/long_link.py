@@ -26,15 +26,15 @@ REQUEST_LINE = re.compile(rb"(GET|HEAD|PUT|POST|DELETE) [^ ]+ HTTP/1\.[01]\r\n")
 
 
 class LongLink:
-    """`routes` has pairs of a port on 127.0.0.1, or 0 for any, and the host and port that it leads to."""
+    """`routes` has pairs of a port on `host`, or 0 for any, and the host and port that it leads to."""
 
-    def __init__(self, routes, rtt_ms=0):
+    def __init__(self, routes, rtt_ms=0, host="127.0.0.1"):
         self.process = subprocess.Popen(
-            [sys.executable, "-I", __file__], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            [sys.executable, "-I", __file__, host], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         )
         self.lock = threading.Lock()
         self.port = self.call(routes=routes, rtt_ms=rtt_ms)["ports"][0]
-        self.url = f"http://127.0.0.1:{self.port}"
+        self.url = f"http://{host}:{self.port}"
 
     @classmethod
     def to(cls, port, rtt_ms=0):
@@ -87,7 +87,7 @@ class Relays:
                 self.counts.clear()
 
     async def listen(self, port, target):
-        server = await self.loop.create_server(lambda: NearEnd(self, target), "127.0.0.1", port, backlog=1024)
+        server = await self.loop.create_server(lambda: NearEnd(self, target), sys.argv[1], port, backlog=1024)
         self.servers.append(server)
         return server.sockets[0].getsockname()[1]
 
