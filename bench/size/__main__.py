@@ -12,12 +12,13 @@ from typing import Any
 
 from lib import machine
 from lib.result_format import format_result
-from size import objects, versions, warehouse
+from size import many_tables, objects, versions, warehouse
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # Each with its smaller size.
 PARTS = {"objects": (objects.run, 1_000_000), "tables": (warehouse.run_tables, 300),
-         "files": (warehouse.run_files, 10_000), "versions": (versions.run, 10_000)}
+         "many-tables": (many_tables.run, 10_000), "files": (warehouse.run_files, 10_000),
+         "versions": (versions.run, 10_000)}
 FACTOR = 10
 SCALE_MIN = 0.01
 
