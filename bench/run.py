@@ -6,6 +6,7 @@
   ./dev bench --against-minio /path/to/minio      beside MinIO, as it ships and with MINIO_FS_OSYNC=on
   ./dev bench --peers                             beside MinIO, SeaweedFS and Garage, with the goals
   ./dev bench --no-compat                         large writes beside MinIO, both without MD5
+  ./dev bench --production                        four nodes with TLS, SSE-S3 and a narrow key, beside MinIO
 """
 
 import argparse
@@ -20,7 +21,7 @@ import tempfile
 import time
 
 from lib import clusters, drives, engine_jobs, extras, figures, floors, generator, machine, profile, report, servers
-from lib import goals, peers, workloads
+from lib import goals, peers, production, workloads
 from lib.bench import Bench
 from lib.result_format import format_result
 
@@ -58,6 +59,8 @@ def parse(arguments):
                    help="also MinIO, SeaweedFS and Garage from conda-forge; without names, the rows that compare them")
     p.add_argument("--no-compat", action="store_true",
                    help="firnd and MinIO without MD5; MinIO from conda-forge by default; without names, the large writes")
+    p.add_argument("--production", action="store_true",
+                   help="four nodes, TLS, SSE-S3 and a key limited to the bucket, beside MinIO set up the same way")
     p.add_argument("--cold-cache", choices=("on", "off"), default="on", help="firnd's read cache in cold rows")
     p.add_argument("--osync", action=argparse.BooleanOptionalAction, default=True, help="the second MinIO")
     p.add_argument("--runs", type=int, default=RUNS)
@@ -81,8 +84,10 @@ def parse(arguments):
     p.add_argument("--results", type=pathlib.Path, default=ROOT / "build/bench-results",
                    help="directory for DATE-NAME.json and .md; default: build/bench-results")
     options = p.parse_intermixed_args(arguments)
-    if options.nodes > 1 and options.tls:
-        p.error("clusters are measured without TLS")
+    if options.production:
+        if options.peers or options.against or options.floors:
+            p.error("--production cannot be combined with --peers, --against or --floors")
+        options.tls, options.nodes = True, max(options.nodes, production.NODES)
     if options.peers and (options.tls or options.nodes > 1 or options.against_minio):
         p.error("--peers cannot be combined with --tls, --nodes or --against-minio")
     if options.no_compat and (options.peers or options.against):
@@ -119,8 +124,10 @@ def make_setup(options, folder):
 
     def new_drives(name):
         return drives.new_drives(name, size, count, options.plain_parent, plain)
-    certificate = servers.Certificate(folder / "certificate") if options.tls else None
-    return servers.Setup(folder, options.server_cpus, new_drives, certificate, options.nodes), plain
+    host = clusters.HOST if options.nodes > 1 else "127.0.0.1"
+    certificate = servers.Certificate(folder / "certificate", host) if options.tls else None
+    master_key = production.new_master_key() if options.production else None
+    return servers.Setup(folder, options.server_cpus, new_drives, certificate, options.nodes, master_key), plain
 
 
 def make_servers(options, setup):
@@ -138,7 +145,7 @@ def make_servers(options, setup):
         made.append(minio(report.AIMED_AT, options.against_minio, setup))
         if options.osync:
             made.append(minio("minio-osync", options.against_minio, setup, {"MINIO_FS_OSYNC": "on"}))
-    elif options.no_compat:
+    elif options.no_compat or options.production:
         made.append(minio(report.AIMED_AT, peers.install("minio"), setup))
     if options.no_compat:
         for server in made:
@@ -170,7 +177,7 @@ class Result:
         kind = f"{drives_of_each(options)} {(drives.PlainDrives if plain else drives.LoopDrives).kind}"
         self.data = {
             "name": options.name, "runs": bench.runs, "scale": bench.scale, "tls": options.tls, "nodes": options.nodes, "drives": kind,
-            "cold_cache": options.cold_cache, "no_compat": options.no_compat,
+            "cold_cache": options.cold_cache, "no_compat": options.no_compat, "production": options.production,
             "machine": machine.describe(ROOT, sys.argv[1:]), "generator_sha256": servers.sha256_of(generator_binary),
             "yardstick_s": [machine.yardstick(setup.server_cpus)], "servers": [], "rows": {}, "extras": {}, "floors": {},
             "profiles": bench.profiles, "notes": bench.notes,
@@ -183,6 +190,8 @@ class Result:
     def keep_row(self, row, name, runs):
         ours, *others = runs
         target = goals.NO_MD5_TARGETS.get(name) if self.data["no_compat"] else row.target_with(self._setup.nodes)
+        if self.data["production"]:
+            target = goals.PRODUCTION_TARGET
         self.data["rows"][name] = {
             "target": float(target) if target and name == row.name else None,  # Cold rows have none.
             "per_key": row.per_key,
@@ -276,14 +285,15 @@ def main():
         return
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("bench: terminated"))  # So that `finally` cleans up.
     usual = goals.CPU_LEAD if options.peers else goals.NO_MD5_TARGETS if options.no_compat else []
-    names = chosen(options.names or list(usual))
-    if options.peers and set(names) & set(workloads.EXTRAS):
-        sys.exit("bench: --peers runs rows only, no extras")
+    names = chosen(options.names or list(goals.PRODUCTION_ROWS if options.production else usual))
+    if (options.peers or options.production) and set(names) & set(workloads.EXTRAS):
+        sys.exit("bench: --peers and --production run rows only, no extras")
     with tempfile.TemporaryDirectory(prefix="firn-bench-") as folder:
         binary = generator.build(pathlib.Path(folder))
         setup, plain = make_setup(options, pathlib.Path(folder))
         bench = Bench(make_servers(options, setup), generator.Generator(binary, options.client_cpus), options.runs,
-                      options.scale, say, options.profile, options.cold_cache == "on")
+                      options.scale, say, options.profile, options.cold_cache == "on",
+                      production.Production(setup) if options.production else None)
         try:
             warn_about_memory(bench, plain)
             measure(bench, names, options, pathlib.Path(folder), setup, Result(options, bench, setup, plain, binary))

@@ -14,13 +14,14 @@ START_RETRIES = 30  # A cluster answers 503 for a moment after its start, and af
 class Bench:
     """The servers, the generator and how often. `servers[0]` is the one that others are compared with."""
 
-    def __init__(self, servers, generator, runs, scale, say, profiles=False, cold_cache=True):
+    def __init__(self, servers, generator, runs, scale, say, profiles=False, cold_cache=True, production=None):
         self.servers = servers
         self.generator = generator
         self.runs = runs
         self.scale = scale
         self.say = say
         self.cold_cache = cold_cache  # Whether read caches are enabled in cold rows.
+        self.production = production  # Sets each new bucket up as in production, if it is given.
         self.notes = []  # What the reader of the result must know.
         self.profiles = {} if profiles else None  # Of the first server: samples by category, by row.
 
@@ -44,6 +45,9 @@ class Bench:
         return self.servers if run % 2 == 0 else self.servers[::-1]
 
     def create_bucket(self, server, bucket):
+        if self.production:
+            self.production.create_bucket(server, bucket)
+            return
         self.generator.must(server, bucket, op="bucket", count=1, conc=1)
         deadline = time.monotonic() + START_LIMIT_S
         while server.answers_early and self.generator.run(server, bucket, op="put", prefix="ready/", count=1, conc=1)["errors"]:

@@ -24,6 +24,7 @@ class Nodes:
         self.nodes = setup.nodes
         self.base = next(_bases)
         self.address = self.address_of(0)
+        self.scheme = "https" if self.tls else "http"
 
     def address_of(self, node):
         return f"{HOST}:{self.base + node}"
@@ -45,18 +46,21 @@ class FirndNodes(Nodes, servers.Firnd):
     """Four or more form a cluster by themselves."""
 
     def node_arguments(self, node, uncached):
-        line = ["--nodes", f"http://{HOST}:{{{self.base}...{self.base + self.nodes - 1}}}", "--listen", self.address_of(node),
-                "--drives", *self.drives_of(node)]
+        line = ["--nodes", f"{self.scheme}://{HOST}:{{{self.base}...{self.base + self.nodes - 1}}}",
+                "--listen", self.address_of(node), "--drives", *self.drives_of(node), *self.tls_arguments()]
+        if self.tls:
+            line += ["--peer-tls-ca", str(self._setup.certificate.chain)]
         return line + (self.uncached if uncached else [])
 
     def environment(self):
-        return {**super().environment(), "FIRN_CLUSTER_KEY": self.secret}
+        return {**super().environment(), "FIRN_CLUSTER_KEY": self.root_key[1]}
 
 
 class MinioNodes(Nodes, servers.Minio):
     """One erasure set over all drives, with two parity shards: on eight drives 6+2, which takes fewer bytes than 4+2."""
 
     def node_arguments(self, node, _uncached):
-        everything = [f"http://{self.address_of(other)}{path}" for other in range(self.nodes) for path in self.drives_of(other)]
+        everything = [f"{self.scheme}://{self.address_of(other)}{path}"
+                      for other in range(self.nodes) for path in self.drives_of(other)]
         return ["server", "--quiet", "--address", self.address_of(node),
-                "--console-address", f"127.0.0.1:{self.base + 100 + node}", *everything]
+                "--console-address", f"127.0.0.1:{self.base + 100 + node}", *self.tls_arguments(), *everything]

@@ -19,6 +19,12 @@ CPU_LEAD: dict[str, float | None] = {
 }
 # The rows of --no-compat, and the share of MinIO's CPU time that Firn may take when neither computes MD5.
 NO_MD5_TARGETS = {"put-64m-by-2": 0.5, "multipart-64m": 0.5}
+# The rows of --production, and the share of MinIO's CPU time that Firn may take in each.
+PRODUCTION_ROWS = (
+    "put-4k", "put-64k", "put-1m", "put-64m-alone", "put-64m-by-2", "multipart-64m", "get-4k", "head-4k", "get-64k",
+    "get-1m", "get-64m-x3", "range-64k-x3", "range-1m-x3", "list-flat", "list-delimiter", "copy-64m", "delete-batch",
+)
+PRODUCTION_TARGET = 0.5
 THROUGHPUT_LEAD = {"get-64m": 1.5}
 COLD_CPU_RATIO_MAX = 1.05  # To the earlier build.
 

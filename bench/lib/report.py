@@ -109,6 +109,7 @@ def header(result):
         f"{machine['memory_bytes'] / 1e9:.0f} GB, Linux {machine['kernel']}; server and generator on one core each.",
         f"- MD5 of 256 MiB on the server's core: {number(yardstick[0])} s before, {number(yardstick[-1])} s after.",
         f"- Drives: {result['drives']}. Transport: {'TLS' if result['tls'] else 'plain HTTP'}, SigV4.",
+        *(["- Each bucket has SSE-S3 by default, and the key is limited to it."] if result.get("production") else []),
         f"- Cold rows: firnd's read cache is {result.get('cold_cache', 'off')}.",
         f"- Revision {machine['revision']}; harness {machine['harness_sha256'][:16]}; "
         f"generator {result['generator_sha256'][:16]}.",

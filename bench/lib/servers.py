@@ -55,14 +55,14 @@ def answers(address, tls):
 
 
 class Certificate:
-    """A self-signed one for 127.0.0.1."""
+    """A self-signed one for `host`. The nodes of a cluster also trust it as their CA."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, host="127.0.0.1"):
         self.folder = folder
         self.chain, self.key = folder / "public.crt", folder / "private.key"  # MinIO looks for these names.
         folder.mkdir()
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                        "-subj", "/CN=firn-bench", "-addext", "subjectAltName=IP:127.0.0.1", "-days", "2",
+                        "-subj", "/CN=firn-bench", "-addext", f"subjectAltName=IP:{host}", "-days", "2",
                         "-keyout", str(self.key), "-out", str(self.chain)], check=True, capture_output=True)
 
 
@@ -75,6 +75,7 @@ class Setup:
     new_drives: Callable
     certificate: Certificate | None = None
     nodes: int = 1  # More: each server is a cluster.
+    master_key: str | None = None  # NAME:BASE64, for SSE-S3.
 
 
 class Server:
@@ -156,6 +157,10 @@ def sha256_of(path):
     return digest.hexdigest()
 
 
+def new_key():
+    return "bench" + secrets.token_hex(6), secrets.token_hex(20)
+
+
 class Started(Server):
     """A binary that we start on six drives of its own, pinned."""
 
@@ -168,7 +173,8 @@ class Started(Server):
         self._setup = setup
         self._extra = extra or {}
         self.flags = []  # Added to the command line, from the next start on.
-        self.access, self.secret = "bench" + secrets.token_hex(6), secrets.token_hex(20)
+        self.root_key = new_key()
+        self.access, self.secret = self.root_key  # The generator's.
         self.address = f"127.0.0.1:{free_port()}"
         self.tls = setup.certificate is not None
         self.start_s = None
@@ -189,6 +195,9 @@ class Started(Server):
 
     def environment(self):
         return {}
+
+    def master_key_as(self, variable):
+        return {variable: self._setup.master_key} if self._setup.master_key else {}
 
     def command(self, uncached):
         return [str(self.binary), *self.arguments(uncached), *self.flags]
@@ -261,7 +270,8 @@ class Started(Server):
 
     def about(self):
         """For the result: the binary by its hash, and how it was started."""
-        settings = {k: v for k, v in {**self.environment(), **self._extra}.items() if v not in (self.access, self.secret)}
+        hidden = (*self.root_key, self._setup.master_key)
+        settings = {k: v for k, v in {**self.environment(), **self._extra}.items() if v not in hidden}
         return {"name": self.name, "binary": self.binary.name, "sha256": sha256_of(self.binary),
                 "bytes": self.binary.stat().st_size, "arguments": self._shown, "environment": settings,
                 "note": self.note}
@@ -278,13 +288,16 @@ class Firnd(Started):
         self.uncached = uncached_flags(help_of(self.binary))
 
     def arguments(self, uncached):
-        line = ["--listen", self.address, "--drives", *(str(p) for p in self.drives.paths)]
-        if self.tls:
-            line += ["--tls-cert", str(self._setup.certificate.chain), "--tls-key", str(self._setup.certificate.key)]
+        line = ["--listen", self.address, "--drives", *(str(p) for p in self.drives.paths), *self.tls_arguments()]
         return line + (self.uncached if uncached else [])
 
+    def tls_arguments(self):
+        certificate = self._setup.certificate
+        return ["--tls-cert", str(certificate.chain), "--tls-key", str(certificate.key)] if self.tls else []
+
     def environment(self):
-        return {"FIRN_ROOT_USER": self.access, "FIRN_ROOT_PASSWORD": self.secret}
+        return {"FIRN_ROOT_USER": self.root_key[0], "FIRN_ROOT_PASSWORD": self.root_key[1],
+                **self.master_key_as("FIRN_MASTER_KEY")}
 
 
 def help_of(binary):
@@ -307,9 +320,10 @@ class Minio(Started):
 
     def arguments(self, uncached):
         line = ["server", "--quiet", "--address", self.address, "--console-address", f"127.0.0.1:{self._console}"]
-        if self.tls:
-            line += ["--certs-dir", str(self._setup.certificate.folder)]
-        return line + [str(p) for p in self.drives.paths]
+        return line + self.tls_arguments() + [str(p) for p in self.drives.paths]
+
+    def tls_arguments(self):
+        return ["--certs-dir", str(self._setup.certificate.folder)] if self.tls else []
 
     def __init__(self, name, binary, setup, extra=None):
         super().__init__(name, binary, setup, extra)
@@ -323,6 +337,6 @@ class Minio(Started):
 
     def environment(self):
         # The threshold lets directories of the root file system pass as drives, for runs without root.
-        return {"MINIO_ROOT_USER": self.access, "MINIO_ROOT_PASSWORD": self.secret, "MINIO_BROWSER": "off",
+        return {"MINIO_ROOT_USER": self.root_key[0], "MINIO_ROOT_PASSWORD": self.root_key[1], "MINIO_BROWSER": "off",
                 "MINIO_STORAGE_CLASS_STANDARD": "EC:2", "MINIO_UPDATE": "off", "MINIO_CALLHOME_ENABLE": "off",
-                "MINIO_ROOTDRIVE_THRESHOLD_SIZE": "1MiB"}
+                "MINIO_ROOTDRIVE_THRESHOLD_SIZE": "1MiB", **self.master_key_as("MINIO_KMS_SECRET_KEY")}

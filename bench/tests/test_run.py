@@ -36,6 +36,18 @@ class CommandLine(unittest.TestCase):
             made = run.make_servers(options, run.make_setup(options, pathlib.Path("unused"))[0])
             self.assertEqual([server.command(False).count("--no-compat") for server in made], [expected] * 3)
 
+    def test_production_has_tls_and_a_master_key_on_both_clusters_and_shows_no_secret(self):
+        self.assertIn("--production cannot be combined", self.refused("--production", "--peers"))
+        options = run.parse(["--production", "--firnd", "/bin/true", "--against-minio", "/bin/true", "--no-osync"])
+        with tempfile.TemporaryDirectory() as folder:
+            setup, _ = run.make_setup(options, pathlib.Path(folder))
+            firn, minio = run.make_servers(options, setup)
+        self.assertEqual(firn.command(False)[-1].count("--peer-tls-ca"), 4)
+        self.assertEqual(minio.command(False)[-1].count("--certs-dir"), 4)
+        for server in (firn, minio):
+            self.assertIn(setup.master_key, server.environment().values())
+            self.assertFalse([secret for secret in (setup.master_key, *server.root_key) if secret in str(server.about())])
+
     def test_a_profile_is_of_firnd(self):
         self.assertIn("--profile is of firnd", self.refused("--profile", "--without-firnd"))
 
