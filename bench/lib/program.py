@@ -1,4 +1,4 @@
-"""The command line, the scratch folder and the result files of `./dev bench rereads` and `./dev bench ceilings`."""
+"""The command line, scratch folder and result files of `./dev bench rereads`, `ceilings` and `distance`."""
 
 import argparse
 import contextlib
@@ -27,7 +27,8 @@ def positive_numbers(text: str) -> list[int]:
     return numbers
 
 
-def new_parser(name: str, description: str | None, rows: list[str]) -> argparse.ArgumentParser:
+def plain_parser(name: str, description: str | None, rows: list[str]) -> argparse.ArgumentParser:
+    """For servers that are not pinned, and have directories as drives."""
     def row(text: str) -> str:
         if text not in rows:
             raise argparse.ArgumentTypeError(f"no such row: {text}")
@@ -38,14 +39,20 @@ def new_parser(name: str, description: str | None, rows: list[str]) -> argparse.
                         help=f"{', '.join(rows)}; all by default")
     parser.add_argument("--firnd", type=pathlib.Path, default=os.environ.get("FIRND", ROOT / "build/release/bin/firnd"),
                         help="default: $FIRND, or the release build")
-    parser.add_argument("--flags", type=shlex.split, default=[], help="more flags for firnd: --flags='--NAME VALUE'")
     parser.add_argument("--scale", type=float, default=1.0, help="multiplies the size of every row")
-    parser.add_argument("--server-cpus", default="0", help="cores of the servers, as taskset takes them")
-    parser.add_argument("--client-cpus", default="1", help="cores of the generator")
-    parser.add_argument("--plain-drives", action="store_true", help="directories instead of loop devices")
     parser.add_argument("--name", default=name, help="of the result")
     parser.add_argument("--results", type=pathlib.Path, default=ROOT / "build/bench-results",
                         help="directory for DATE-NAME.json and .md; default: build/bench-results")
+    parser.set_defaults(plain_drives=True)
+    return parser
+
+
+def new_parser(name: str, description: str | None, rows: list[str]) -> argparse.ArgumentParser:
+    parser = plain_parser(name, description, rows)
+    parser.add_argument("--flags", type=shlex.split, default=[], help="more flags for firnd: --flags='--NAME VALUE'")
+    parser.add_argument("--server-cpus", default="0", help="cores of the servers, as taskset takes them")
+    parser.add_argument("--client-cpus", default="1", help="cores of the generator")
+    parser.add_argument("--plain-drives", action="store_true", default=False, help="directories, not loop devices")
     return parser
 
 
