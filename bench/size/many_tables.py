@@ -18,7 +18,8 @@ from tables.meter import WAREHOUSE, Figures
 TABLES_PER_NAMESPACE = 1000
 CLIENTS = 8
 SAMPLED_TABLES = 2000
-IDLE_SECONDS = 30
+IDLE_SECONDS = 60  # The period of the health checks.
+STATUS_REUSE_SECONDS = 15  # A status may reuse the result of a check for so long.
 SCHEMA = {"type": "struct", "fields": [column(number, f"column_{number}", "string") for number in range(1, 21)]}
 
 Request = tuple[str, str, Any]  # The method, the path below the warehouse, and the body.
@@ -46,6 +47,9 @@ def run(folder: pathlib.Path, count: int) -> Iterator[tuple[str, Figures]]:
         def step(requests: list[Request]) -> Figures:
             return server.step(len(requests), lambda: send_all(server, requests))
 
+        def status() -> None:
+            Firn(server.firnd).run("status")
+
         def is_checked() -> bool:
             metrics = server.firnd.metrics()
             runs = metrics.get('firn_table_jobs_total{job_name="compact",outcome="unchanged"}', 0)
@@ -58,7 +62,10 @@ def run(folder: pathlib.Path, count: int) -> Iterator[tuple[str, Figures]]:
         yield "first check", server.start_step(count, is_checked, FIRN_TABLE_MAINTENANCE="auto")
         yield "loadTable", step([("GET", path, None) for path in sample])
         yield "table list, each table", server.step(count, lambda: server.admin.tables(WAREHOUSE))
-        yield "firn status", server.repeat(10, lambda: Firn(server.firnd).run("status"))
+        status()
+        time.sleep(STATUS_REUSE_SECONDS)
+        yield "firn status", server.repeat(1, status)
+        yield "firn status, repeated", server.repeat(10, status)
         yield "an idle second", server.repeat(IDLE_SECONDS, lambda: time.sleep(1))
         # Last, because each commit leads to another check after the delay.
         yield "commit", step([("POST", path, set_property("owner")) for path in sample])
