@@ -10,7 +10,7 @@ import tempfile
 import time
 from typing import Any
 
-from lib import machine
+from lib import drives, machine
 from lib.result_format import format_result
 from size import many_tables, objects, versions, warehouse
 
@@ -39,6 +39,8 @@ def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./dev bench size", description=__doc__)
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; all by default")
     parser.add_argument("--scale", type=float, default=1.0, help=f"multiplies both sizes; at least {SCALE_MIN}")
+    parser.add_argument("--drives", type=pathlib.Path, metavar="DIR", default=ROOT / "build",
+                        help="where the server's data goes; a tmpfs shortens the run")
     parser.add_argument("--output", type=pathlib.Path, metavar="FILE", help="a JSON file, which keeps its other parts",
                         default=ROOT / "build" / "bench-results" / time.strftime("%Y%m%d-%H%M%S-size.json"))
     options = parser.parse_args()
@@ -59,10 +61,11 @@ def main() -> None:
         run, smaller = PARTS[part]
         sizes = round(smaller * options.scale), round(smaller * options.scale) * FACTOR
         setup = machine.describe(ROOT, []) | {"command": f"./dev bench size {part}", "scale": options.scale}
+        setup["file_system"] = drives.run("stat", "--file-system", "--format=%T", options.drives)
         rows: dict[str, dict[str, Any]] = {}
         results[part] = {"setup": setup, "complete": False, "rows": rows}
         for size in sizes:
-            with tempfile.TemporaryDirectory(prefix="size-", dir=ROOT / "build") as folder:
+            with tempfile.TemporaryDirectory(prefix="size-", dir=options.drives) as folder:
                 for step, figures in run(pathlib.Path(folder), size):
                     row = rows.setdefault(step, {})[str(size)] = {key: round(each, 2) for key, each in figures.items()}
                     print(f"{size} {part} | {step} |", ", ".join(f"{key} {row[key]}" for key in row), flush=True)

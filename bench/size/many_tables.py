@@ -16,7 +16,7 @@ from size.meter import SizedServer
 from tables.meter import WAREHOUSE, Figures
 
 TABLES_PER_NAMESPACE = 1000
-CLIENTS = 8
+CLIENTS = 16
 SAMPLED_TABLES = 2000
 IDLE_SECONDS = 60  # The period of the health checks.
 STATUS_REUSE_SECONDS = 15  # A status may reuse the result of a check for so long.
@@ -59,7 +59,7 @@ def run(folder: pathlib.Path, count: int) -> Iterator[tuple[str, Figures]]:
         send_all(server, [("POST", "namespaces", {"namespace": [name]}) for _, name in tables[::TABLES_PER_NAMESPACE]])
         yield "create", step([("POST", f"namespaces/{namespace}/tables", {"name": name, "schema": SCHEMA})
                               for name, namespace in tables])
-        yield "first check", server.start_step(count, is_checked, FIRN_TABLE_MAINTENANCE="auto")
+        yield "first check", server.start_step(count, is_checked, FIRN_TABLE_MAINTENANCE="auto", FIRN_TABLE_JOBS="8")
         yield "loadTable", step([("GET", path, None) for path in sample])
         yield "table list, each table", server.step(count, lambda: server.admin.tables(WAREHOUSE))
         status()
