@@ -19,7 +19,7 @@ class ResultFormat(unittest.TestCase):
         self.assertIn('  {"q":2}', text.splitlines())
 
     def test_published_results_have_this_form_and_are_cited(self):
-        page = "".join((RESULTS.parents[1] / name).read_text() for name in ("docs/performance.md", "docs/scale.md", "bench/profiles.md"))
+        page = "".join((RESULTS.parents[1] / name).read_text() for name in ("docs/performance.md", "bench/profiles.md"))
         paths = list(RESULTS.glob("*.json"))
         self.assertTrue(paths)
         for path in paths:
