@@ -84,6 +84,9 @@ def test_only_the_markers_of_data_files_overtake_each_other(source, remote, prox
 def test_a_marker_waits_until_the_upload_of_its_key_cannot_be_repeated(source, remote, proxy):
     """The progress cannot be saved past `slow`, so a crash would upload `brief` again after its deletion."""
     link = Link(source, remote, url=proxy.url).configure()
+    link.put("slow")  # After an outage, a marker is sent only if the target has its key.
+    link.put("old")
+    link.settle()
     written, release, deleted = threading.Event(), threading.Event(), []
 
     def script(request):
