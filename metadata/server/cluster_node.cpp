@@ -375,8 +375,9 @@ void ClusterNode::leader_became(NodeId leader) {
 void ClusterNode::refuse_snapshot(NodeId leader) { send(leader, kSnapshotRefused, {log().member()}); }
 
 void ClusterNode::on_tick() {
-  const auto per_second = static_cast<std::uint64_t>(std::max<std::int64_t>(1, 1'000 / cluster_.tick.count()));
-  const bool second_began = ticks_++ % per_second == 0;
+  const auto now = std::chrono::steady_clock::now();
+  const bool second_began = now >= next_second_;  // A resting group ticks less often.
+  if (second_began) next_second_ = now + std::chrono::seconds(1);
   const FirnRaftStatus standing = log().standing();
   history_ = history_of(standing.term);
   // A node of a stale recovery generation must find out before it votes or becomes leader, so send the term on every
@@ -386,7 +387,6 @@ void ClusterNode::on_tick() {
   }
   if (rejoins_) look_whether_joined();
   if (!second_began) return;
-  const auto now = std::chrono::steady_clock::now();
   const std::vector<FirnRaftMember> members = log().raft_members();
   const auto change = keeper_.look(standing.leads, members, standing.committed, now);
   if (change) {

@@ -107,7 +107,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   std::atomic<bool> rejoins_{false};  ///< The local state may be stale, and the node is not readmitted yet.
   ClusterClock time_;
   std::chrono::steady_clock::time_point next_time_;  ///< When the next time request is due.
-  std::uint64_t ticks_ = 0;
+  std::chrono::steady_clock::time_point next_second_;
   std::chrono::steady_clock::time_point led_at_ = std::chrono::steady_clock::now();  ///< When a leader was last seen.
   std::atomic<std::uint64_t> history_{0};  ///< The recovery generation at the last tick. Kept if the log fails.
   std::chrono::steady_clock::time_point next_sweeps_;

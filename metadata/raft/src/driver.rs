@@ -14,6 +14,7 @@ use raft::{RawNode, ReadState, StateRole};
 use crate::change::{key, Change};
 use crate::copy::panic_text;
 use crate::host::{Host, Standing};
+use crate::rest::Rest;
 use crate::rounds::Rounds;
 use crate::status::Status;
 use crate::store::{history_of, Store};
@@ -61,6 +62,7 @@ pub struct Driver {
     /// Distinguishes this process's reads from those of an earlier start.
     pub start: u64,
     pub rounds: Rounds,
+    pub rest: Rest,
     /// When leadership was last offered to another, because the drives here are behind.
     pub offered_to_lead: Option<Instant>,
     pub standing: Standing,
@@ -99,7 +101,8 @@ impl Driver {
         let mut next_tick = Instant::now() + self.tick;
         self.publish();
         loop {
-            let wait = next_tick.saturating_duration_since(Instant::now());
+            let due = self.rests_until().map_or(next_tick, |until| until.max(next_tick));
+            let wait = due.saturating_duration_since(Instant::now());
             match self.inputs.recv_timeout(wait) {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
                 Err(RecvTimeoutError::Timeout) => {}
@@ -126,7 +129,11 @@ impl Driver {
             if now >= next_tick {
                 // Skip missed ticks, so that a long pause does not trigger an election.
                 next_tick = (next_tick + self.tick).max(now);
-                self.node.tick();
+                if self.rests(now) {
+                    next_tick = now + self.tick;
+                } else {
+                    self.node.tick();
+                }
                 self.look_at_snapshots();
                 self.look_at_drives();
                 self.host.tick();
@@ -140,6 +147,9 @@ impl Driver {
     }
 
     fn take(&mut self, input: Input) -> Result<(), String> {
+        if matches!(input, Input::Propose(_) | Input::Change(..) | Input::Transfer(_)) {
+            self.wake();
+        }
         match input {
             Input::Propose(entries) => self.proposals.extend(entries),
             Input::Read(request) => {
@@ -147,6 +157,7 @@ impl Driver {
                 context.extend(self.start.to_le_bytes());
                 context.extend(request.to_le_bytes());
                 self.node.read_index(context);
+                self.rest.read_began(request);
             }
             Input::Message(bytes) => self.step(&bytes)?,
             Input::Unreachable(node) => self.unreachable(node),
@@ -238,7 +249,7 @@ impl Driver {
             return Ok(());
         };
         // A wiped node has a new member id, and ignores messages for its old one.
-        if message.to != self.node.raft.id || !self.is_of_history(message.term) {
+        if message.to != self.node.raft.id || !self.is_of_history(message.term) || !self.note_for_rest(&message) {
             return Ok(());
         }
         match message.get_msg_type() {
@@ -283,6 +294,7 @@ impl Driver {
         let members: Vec<u64> = self.node.raft.prs().iter().map(|(id, _)| *id).collect();
         for member in members {
             if member & u64::from(u32::MAX) == node {
+                self.wake();
                 self.node.report_unreachable(member);
                 self.snapshot_failed(member);
             }
@@ -300,6 +312,7 @@ impl Driver {
 
     fn rounds(&mut self) -> Result<(), String> {
         self.drop_late_answers();
+        self.announce_rest();
         self.send_reads_early();
         while self.node.has_ready() {
             self.round()?;
@@ -427,7 +440,9 @@ impl Driver {
             }
             let mut request = [0; 8];
             request.copy_from_slice(&context[16..]);
-            self.host.read_ready(u64::from_le_bytes(request), state.index);
+            let request = u64::from_le_bytes(request);
+            self.rest.read_ended(request);
+            self.host.read_ready(request, state.index);
         }
     }
 

@@ -244,6 +244,7 @@ impl Engine {
                 tick,
                 start,
                 rounds: Rounds::default(),
+                rest: Default::default(),
                 offered_to_lead: None,
                 standing: Standing::default(),
                 snapshots_sent: Default::default(),

@@ -12,6 +12,7 @@ mod ffi;
 mod files;
 mod host;
 mod reads;
+mod rest;
 mod rounds;
 mod snapshots;
 mod status;

@@ -61,6 +61,12 @@ firn_test(metadata_cluster_test
   PRIVATE_OF metadata
   TIMEOUT 600)
 
+firn_test(metadata_rest_test
+  SOURCES rest_test.cpp test_cluster.cpp test_cluster.h
+  SUPPORT metadata_test_support
+  PRIVATE_OF metadata
+  TIMEOUT 600)
+
 firn_test(metadata_groups_test
   SOURCES forced_groups_test.cpp groups_test.cpp test_cluster.cpp test_cluster.h
   SUPPORT metadata_test_support
