@@ -135,7 +135,9 @@ DeletionWatch::DeletionWatch(Node& node, const config::Config& config, std::func
 jobs::Job DeletionWatch::job() {
   const auto step = [](DeletionWatch* watch) -> Task<jobs::Outcome> {
     CO_TRY(co_await watch->refresh());
-    co_return jobs::Outcome{.reason = watch->brake_.is_paused() ? "deletion is paused" : ""};
+    if (watch->brake_.is_paused()) co_return jobs::Outcome{.reason = "deletion is paused"};
+    const bool is_settled = watch->births_.empty() && !watch->behind_since_ && watch->brake_.trusts_clock();
+    co_return jobs::Outcome{.quiet = is_settled ? jobs::kQuiet : std::chrono::seconds(0)};
   };
   return {.name = "deletion-pause",
           .interval = kBrakeInterval,

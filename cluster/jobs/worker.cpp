@@ -1,6 +1,7 @@
 #include "worker.h"
 
 #include <boost/asio/redirect_error.hpp>
+#include <cstdlib>
 #include <exception>
 #include <string>
 #include <utility>
@@ -22,6 +23,15 @@ MetricLabels labels_of(const Job& job, metadata::GroupId group) {
 std::string describe(const Error& failure) {
   const std::string code(firn::to_string(failure.code));
   return failure.detail.empty() ? code : code + ": " + failure.detail;
+}
+
+/// Rises with every command that this node applies.
+std::uint64_t count_changes(metadata::Client& client) {
+  std::uint64_t changes = 0;
+  for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
+    changes += client.group(group).generation(metadata::Watched::anything);
+  }
+  return changes;
 }
 
 }  // namespace
@@ -93,6 +103,8 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     woken_ = false;
     if (!continues) set_progress({});
     begin();
+    const std::uint64_t changes = count_changes(context_.metadata);
+    const UnixMs begun_ms = context_.clock.now_unix_ms();
     const Result<Outcome> outcome = co_await trace::within(span_, step());
     // Another node has raised the attempt. If this node is still the leader after the back-off, it takes over again.
     if (outcome.code() == Errc::stale_attempt) drop_attempt();
@@ -101,6 +113,13 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     end(outcome, rest);
     if (woken_) continue;
     co_await sleep(between_steps_, rest);
+    // By the wall clock, since due times are, and it may jump.
+    const auto is_quiet = [&] { return std::abs(context_.clock.now_unix_ms() - begun_ms) < outcome->quiet.count(); };
+    while (outcome && is_quiet() && !woken_ && !stopping() && changes != 0 &&
+           changes == count_changes(context_.metadata)) {
+      status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
+      co_await sleep(between_steps_, rest);
+    }
   }
   status_.next_run_ms.reset();
   looping_ = false;

@@ -56,7 +56,7 @@ void PendingSchedule::end_pass() {
 
 Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue, PendingSchedule& schedule,
                                        jobs::Run& run) {
-  std::size_t completed = 0, failed = 0, postponed = 0;
+  std::size_t completed = 0, failed = 0, postponed = 0, pending = 0;
   // Registered tables come first, because their files have no guard yet.
   for (const bool registered : {true, false}) {
     metadata::ListPendingTables query{.scope = metadata::group_scope(run.group())};
@@ -65,6 +65,7 @@ Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue,
       if (page.code() == Errc::feature_level_required) break;
       if (!page) co_return page.error();
       more = page->truncated;
+      pending += page->rows.size();
       for (const metadata::Table& table : page->rows) {
         query.after_bucket = table.bucket;
         query.after_id = table.id;
@@ -85,6 +86,7 @@ Task<jobs::Outcome> release_due_tables(PinContext& context, ReleaseQueue& queue,
     }
   }
   schedule.end_pass();
+  if (pending == 0) co_return jobs::Outcome{.quiet = jobs::kQuiet};
   if (completed + failed == 0) co_return jobs::Outcome{};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked,
                           fmt::format("tables updated: {}, failed: {}", completed, failed)};

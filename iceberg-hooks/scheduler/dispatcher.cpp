@@ -69,6 +69,11 @@ Task<jobs::Outcome> Dispatcher::pass() {
     CO_TRY(co_await serve_offers(work.offers));
   }
   CO_TRY(std::move(healthy));
+  const bool has_work = !work.requests.empty() || !work.automatic.empty() || !work.offers.empty();
+  if (!has_work && claims_.empty() && running_.empty()) {
+    const std::chrono::milliseconds until_due(work.next_due_ms - context_.now());
+    co_return jobs::Outcome{.quiet = std::min<std::chrono::milliseconds>(until_due, jobs::kQuiet)};
+  }
   if (started_ == 0) co_return jobs::Outcome{};
   co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("tables claimed: {}", started_)};
 }
@@ -140,6 +145,7 @@ void Dispatcher::note_due(BucketId scope, const std::vector<Entry>& entries, boo
     // A commit that was dated by a wrong clock must not keep its table waiting.
     const bool misdated = is_future(candidate.due_ms, now);
     if (!timers) candidate.due_ms = misdated ? now : candidate.due_ms + context_.options.delay.count();
+    work.next_due_ms = std::min(work.next_due_ms, candidate.due_ms);
     if (candidate.due_ms > now) continue;
     candidate.consumed.push_back(remove_entry(timers ? kTimerKind : metadata::kTableQueueKind, entry.key));
     candidate.consumed.back().expected = entry.revision;

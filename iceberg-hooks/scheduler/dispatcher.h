@@ -1,6 +1,7 @@
 #pragma once
 
 #include <chrono>
+#include <limits>
 #include <map>
 #include <memory>
 #include <optional>
@@ -61,6 +62,7 @@ class Dispatcher {
   struct Work {
     std::map<std::string, Seen> claims;
     std::vector<Candidate> requests, automatic, offers;
+    UnixMs next_due_ms = std::numeric_limits<UnixMs>::max();
   };
 
   Task<> read_group(metadata::GroupId group, Work& work);

@@ -74,6 +74,7 @@ class Pass {
     publish();
     CO_TRY(co_await enforce_sizes(measure));
     using Kind = jobs::Outcome::Kind;
+    if (commands_ == 0 && all_.rows + all_.lost_consumers == 0) co_return jobs::Outcome{.quiet = jobs::kQuiet};
     if (commands_ == 0) co_return jobs::Outcome{};
     co_return jobs::Outcome{more_ ? Kind::more : Kind::worked, std::to_string(all_.rows) + " changes remain"};
   }

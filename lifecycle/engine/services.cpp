@@ -111,6 +111,7 @@ jobs::Outcome FailedQueues::outcome(bool worked, const Clock& clock) {
   const auto failing = std::ranges::find_if(waits_, [](const auto& each) { return !each.second.reason.empty(); });
   if (failing != waits_.end()) outcome.reason = "retrying " + failing->second.reason;
   if (services_->paused()) outcome.reason = kPausedReason;
+  if (!worked && waits_.empty() && outcome.reason.empty()) outcome.quiet = milliseconds(services_->pace.quiet_ms);
   return outcome;
 }
 

@@ -97,6 +97,7 @@ Result<> Replica::reload() {
   buckets_.load(std::move(buckets));
   raise(Watched::identity);
   raise(Watched::bucket_settings);
+  raise(Watched::anything);
   publish(applier_.progress());
   if (map && events_.map_changed) events_.map_changed(*map);
   return {};
@@ -136,6 +137,7 @@ Result<> Replica::write_batch() {
   if (outcome.created) buckets_.add(*outcome.created);
   for (const Bucket& bucket : outcome.changed) buckets_.add(bucket);
   if (outcome.removed) buckets_.remove(*outcome.removed);
+  raise(Watched::anything);
   publish(applier_.progress());
   if (outcome.map && events_.map_changed) events_.map_changed(*outcome.map);
   return {};

@@ -104,7 +104,7 @@ class Replica {
   std::atomic<UnixMs> time_ms_{0};
   std::atomic<bool> failed_{false};
   /// Every request reads them, so they do not share a cache line with the counters that every command writes.
-  alignas(64) std::array<std::atomic<std::uint64_t>, 2> generations_{};
+  alignas(64) std::array<std::atomic<std::uint64_t>, 3> generations_{};
 
   alignas(64) std::mutex mutex_;
   std::condition_variable wake_;

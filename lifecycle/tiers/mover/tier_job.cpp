@@ -110,6 +110,7 @@ class Lanes {
     for (const auto& [id, slot] : slots_) {
       if (!slot.last) return error(slot.last.error().code, "tier " + id.second + ": " + slot.last.error().detail);
     }
+    if (slots_.empty()) return jobs::Outcome{.reason = "nothing to do", .quiet = jobs::kQuiet};
     if (step.done == 0) return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to do"};
     return jobs::Outcome{jobs::Outcome::Kind::worked, std::to_string(step.done) + " " + job_.unit};
   }

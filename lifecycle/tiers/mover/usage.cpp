@@ -70,7 +70,7 @@ class UsageStep {
       if (!tiers.contains(name)) publish(name, nullptr);
     }
     last_ = std::move(tiers);
-    co_return jobs::Outcome{jobs::Outcome::Kind::idle, "the metrics of the tiers are up to date"};
+    co_return jobs::Outcome{jobs::Outcome::Kind::idle, "the metrics of the tiers are up to date", jobs::kQuiet};
   }
 
  private:

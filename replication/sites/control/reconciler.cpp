@@ -171,7 +171,8 @@ struct Reconciler::State {
   using Loop = Task<> (State::*)(jobs::Run&);
   Task<jobs::Outcome> step(Loop loop, jobs::Run& run) {
     CO_TRY_LET(const auto membership, co_await read_membership(services.metadata));
-    if (membership) CO_TRY(co_await (this->*loop)(run));
+    if (!membership) co_return jobs::Outcome{.quiet = jobs::kQuiet};
+    CO_TRY(co_await (this->*loop)(run));
     co_return jobs::Outcome{};
   }
 

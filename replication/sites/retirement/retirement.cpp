@@ -69,7 +69,7 @@ class Retirer {
   Task<jobs::Outcome> operator()(jobs::Run& run) {
     const metadata::ListRetirements query{metadata::group_scope(run.group())};
     CO_TRY_LET(const auto page, co_await client_->read(query));
-    if (page.rows.empty()) co_return jobs::Outcome{};
+    if (page.rows.empty()) co_return jobs::Outcome{.quiet = jobs::kQuiet};
     CO_TRY(co_await release_names(run, page.rows));
     std::optional<Error> failure;
     for (const Retirement& retirement : page.rows) {

@@ -25,7 +25,8 @@ constexpr UnixMs kNow = 1'770'000'000'000;
 
 class FixedClock final : public Clock {
  public:
-  UnixMs now_unix_ms() const override { return kNow; }
+  UnixMs now_ms = kNow;
+  UnixMs now_unix_ms() const override { return now_ms; }
   std::chrono::steady_clock::time_point steady_now() const override { return {}; }
 };
 
@@ -121,6 +122,29 @@ TEST_F(Jobs, ANodeJobRunsWithoutLeadershipAndThenWaitsForItsInterval) {
   EXPECT_EQ(stored("job", "tidy"), std::nullopt);
   EXPECT_THAT(registry.text(), HasSubstr("firn_job_runs_total{job_name=\"tidy\"} 1\n"));
   EXPECT_THAT(registry.text(), HasSubstr("firn_job_last_success_seconds{job_name=\"tidy\"} 1770000000\n"));
+}
+
+TEST_F(Jobs, AQuietJobRunsAgainAfterAChangeAWakeOrItsTime) {
+  metadata.changes = 1;
+  script.result = Outcome{.quiet = 30s};
+  Job job = job_of(script, Scope::node);
+  job.interval = 1ms;
+  start(runner, job);
+  const auto steps_after_some_intervals = [this] {
+    for (int i = 0; i < 20; ++i) runtime.io(0).run_one();
+    return script.steps();
+  };
+  EXPECT_EQ(steps_after_some_intervals(), 1U);
+  ++metadata.changes;
+  EXPECT_EQ(steps_after_some_intervals(), 2U);
+  wake(runner);
+  EXPECT_EQ(steps_after_some_intervals(), 3U);
+  clock.now_ms += 29'000;
+  EXPECT_EQ(steps_after_some_intervals(), 3U);
+  clock.now_ms += 1'000;
+  EXPECT_EQ(steps_after_some_intervals(), 4U);
+  clock.now_ms -= 3'600'000;
+  EXPECT_EQ(steps_after_some_intervals(), 5U);
 }
 
 TEST_F(Jobs, ALeaderJobRunsOnlyWhileTheNodeLeads) {

@@ -174,8 +174,8 @@ struct InitialEntry {
 class Sealer;
 
 /// Entries that gateways keep in memory: those of the cluster scope whose kind begins with "iam-", and the entries of
-/// kind "s3-setting" of all buckets.
-enum class Watched : std::uint8_t { identity, bucket_settings };
+/// kind "s3-setting" of all buckets. `anything` is every applied command, and its generation is 0 only if unknown.
+enum class Watched : std::uint8_t { identity, bucket_settings, anything };
 
 /// The metadata tier as gateways and hooks see it.
 ///

@@ -30,11 +30,15 @@ class FakeMetadata : public metadata::Client {
   std::uint16_t group_count = 1;    ///< All of them have the same here.
   std::uint32_t feature_level = 2;  ///< For typed commands and queries, which run the real apply.
   UnixMs now_ms = 1'770'000'000'123;
+  std::uint64_t changes = 0;  ///< The generation of Watched::anything. Only tests raise it.
 
   /// Applies another client's put immediately.
   void put_now(BucketId bucket, const std::string& key, const std::string& inline_bytes);
 
   std::uint16_t groups() const override { return group_count; }
+  std::uint64_t generation(metadata::Watched watched) const override {
+    return watched == metadata::Watched::anything ? changes : 0;
+  }
 
   Task<metadata::TypedResponse> execute_typed(metadata::TypedRequest request) override;
   Task<metadata::TypedResponse> read_typed(metadata::TypedRequest query) override;

@@ -38,7 +38,13 @@ struct Outcome {
   };
   Kind kind = Kind::idle;
   std::string reason = {};  ///< For operators: "released 1200 pins".
+  /// For this long, only a change of the metadata can bring work. Until one arrives, the runner skips the scheduled
+  /// steps, which saves their read barriers.
+  std::chrono::milliseconds quiet{0};
 };
+
+/// The usual `Outcome::quiet`.
+inline constexpr std::chrono::seconds kQuiet{30};
 
 /// The runner as a step sees it. Valid until the step returns.
 ///

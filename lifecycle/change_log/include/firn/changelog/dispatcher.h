@@ -86,15 +86,19 @@ class Dispatcher {
   Task<jobs::Outcome> poll(metadata::GroupId group) {
     const BucketId scope = metadata::group_scope(group);
     CO_TRY_LET(const auto consumers, co_await metadata::list_consumers(client_, scope, Delivery::kPrefix, true));
-    if (!consumers.empty() || SteadyClock::now() - targets_loaded_ > kIdleTargetsInterval) {
+    const std::uint64_t changes = client_.generation(metadata::Watched::anything);
+    if (!consumers.empty() || changes == 0 || changes != targets_loaded_) {
       CO_TRY_LET(const auto targets, co_await Delivery::kRegistry.template read_all<Target>(client_));
       if (!gate_.closed()) set_targets(targets);
+      targets_loaded_ = changes;
     }
     if (gate_.closed()) co_return jobs::Outcome{};
     const std::size_t advancing = schedule(group, consumers);
     if (!lanes_.empty() && !std::exchange(expiring_, true) && gate_.enter()) {
       spawn_quiet(context_, expire(Gate::Pass(gate_)));
     }
+    // The gauges of a target expire without polls.
+    if (consumers.empty()) co_return jobs::Outcome{.quiet = lanes_.empty() ? jobs::kQuiet : Delivery::kPollTimeout / 2};
     if (advancing == 0) co_return jobs::Outcome{};
     co_return jobs::Outcome{jobs::Outcome::Kind::worked, fmt::format("backlogs to deliver: {}", advancing)};
   }
@@ -115,8 +119,6 @@ class Dispatcher {
   /// A change waits at most this long for the next poll, in a busy group and in an idle one.
   static constexpr std::chrono::milliseconds kBusyInterval{50}, kIdleInterval{500};
   static constexpr Backoff kRoundBackoff{std::chrono::milliseconds(250), std::chrono::seconds(16)};
-  /// Without a backlog the targets matter only for metrics and for closing connections.
-  static constexpr std::chrono::seconds kIdleTargetsInterval{5};
 
   struct Backlog {
     Time polled;
@@ -139,7 +141,6 @@ class Dispatcher {
   };
 
   void set_targets(const std::map<std::string, Target>& targets) {
-    targets_loaded_ = SteadyClock::now();
     for (const auto& named : targets) lanes_.try_emplace(named.first, named.first);
     for (auto& [name, lane] : lanes_) {
       std::optional<Target> target;
@@ -256,7 +257,7 @@ class Dispatcher {
   bool expiring_ = false;
   std::map<std::string, Lane> lanes_;
   std::map<metadata::GroupId, Time> polled_;
-  Time targets_loaded_;
+  std::uint64_t targets_loaded_ = 0;  ///< The generation of the metadata at that time.
 };
 
 }  // namespace firn::changelog
