@@ -118,7 +118,8 @@ def jdbc_lake(server, attach_engines, tmp_path_factory):
 
 
 @pytest.fixture
-def lake(request):
+def lake(request, server):
+    """It names `server`, so that the production profile applies."""
     return request.getfixturevalue(f"{request.param}_lake")
 
 

@@ -90,7 +90,8 @@ def jdbc(server, tmp_path_factory, duckdb):
 
 
 @pytest.fixture(params=["nessie", "jdbc"])
-def lake(request):
+def lake(request, server):
+    """It names `server`, so that the production profile applies."""
     return request.getfixturevalue(request.param)
 
 
