@@ -25,10 +25,11 @@ std::string describe(const Error& failure) {
   return failure.detail.empty() ? code : code + ": " + failure.detail;
 }
 
-/// Rises with every command that this node applies.
-std::uint64_t count_changes(metadata::Client& client) {
+/// Rises with every command that this node applies. A group's job reads only its group and group 0.
+std::uint64_t count_changes(metadata::Client& client, Scope scope, metadata::GroupId own) {
   std::uint64_t changes = 0;
   for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
+    if (scope == Scope::group_leader && group != own && group.value != 0) continue;
     changes += client.group(group).generation(metadata::Watched::anything);
   }
   return changes;
@@ -103,7 +104,7 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     woken_ = false;
     if (!continues) set_progress({});
     begin();
-    const std::uint64_t changes = count_changes(context_.metadata);
+    const std::uint64_t changes = count_changes(context_.metadata, job_.scope, group_);
     const UnixMs begun_ms = context_.clock.now_unix_ms();
     const Result<Outcome> outcome = co_await trace::within(span_, step());
     // Another node has raised the attempt. If this node is still the leader after the back-off, it takes over again.
@@ -116,7 +117,7 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     // By the wall clock, since due times are, and it may jump.
     const auto is_quiet = [&] { return std::abs(context_.clock.now_unix_ms() - begun_ms) < outcome->quiet.count(); };
     while (outcome && is_quiet() && !woken_ && !stopping() && changes != 0 &&
-           changes == count_changes(context_.metadata)) {
+           changes == count_changes(context_.metadata, job_.scope, group_)) {
       status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
       co_await sleep(between_steps_, rest);
     }
