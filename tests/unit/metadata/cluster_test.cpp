@@ -349,13 +349,16 @@ TEST(Cluster, HasNoLeaderForThoseWithoutAVoteEitherOnceAllVotersAreGone) {
   TestCluster cluster(3);
   cluster.options.voters_max = 1;
   cluster.begin(3);
-  const std::uint32_t voter = cluster.leader();
-  const std::uint32_t other = voter % 3 + 1;
-  for (const std::uint32_t node : {other, other % 3 + 1}) {
-    const Result<> changed =
-        cluster.run(cluster.node(voter).change_members(Node::MemberChange::make_learner, NodeId{node}));
-    ASSERT_TRUE(changed) << changed.error().detail;
-  }
+  std::uint32_t voter = 0, other = 0;
+  const auto demote = [&](std::uint32_t node) {
+    return cluster.run(cluster.node(voter).change_members(Node::MemberChange::make_learner, NodeId{node})).has_value();
+  };
+  // A leader steps down if the followers' drives are slow.
+  ASSERT_TRUE(cluster.wait_until([&] {
+    voter = cluster.leader();
+    other = voter % 3 + 1;
+    return demote(other) && demote(other % 3 + 1);
+  }));
   ASSERT_TRUE(cluster.wait_until([&] { return cluster.node(other).leader() == NodeId{voter}; }));
   cluster.stop(voter);
   EXPECT_TRUE(cluster.wait_until([&] { return cluster.node(other).leader() == NodeId{}; }));
