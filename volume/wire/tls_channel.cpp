@@ -1,15 +1,17 @@
+#include <openssl/bio.h>
+#include <openssl/err.h>
 #include <openssl/ssl.h>
 
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/ssl/context.hpp>
-#include <boost/asio/ssl/stream.hpp>
 #include <boost/asio/use_awaitable.hpp>
-#include <boost/asio/write.hpp>
 #include <chrono>
+#include <memory>
 #include <mutex>
 #include <string_view>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/tls/tls_files.h"
 #include "wire/channel.h"
 
@@ -20,16 +22,23 @@ namespace asio = boost::asio;
 namespace ssl = boost::asio::ssl;
 using boost::system::error_code;
 
+/// OpenSSL works on a pair of memory buffers that hold many records, so one system call moves many. Asio's TLS stream
+/// makes a call and an asynchronous operation for each record.
 class TlsChannel final : public Channel {
  public:
   TlsChannel(Socket socket, ssl::context& context, TlsFiles::Role role)
-      : stream_(std::move(socket), context), role_(role) {}
+      : socket_(std::move(socket)), ssl_(SSL_new(context.native_handle()), SSL_free) {
+    BIO *inner = nullptr, *outer = nullptr;
+    if (!ssl_ || BIO_new_bio_pair(&inner, kBufferBytes, &outer, kBufferBytes) != 1) return;
+    wire_.reset(outer);
+    SSL_set_bio(ssl_.get(), inner, inner);
+    role == TlsFiles::Role::client ? SSL_set_connect_state(ssl_.get()) : SSL_set_accept_state(ssl_.get());
+  }
 
   Task<> open() override {
-    const auto type = role_ == TlsFiles::Role::client ? ssl::stream_base::client : ssl::stream_base::server;
-    const auto [failure] = co_await stream_.async_handshake(type, asio::as_tuple(asio::use_awaitable));
-    if (failure) co_return error(Errc::access_denied, "TLS: " + failure.message());
-    if (SSL_export_keying_material(stream_.native_handle(), binding_.data(), binding_.size(), kBindingLabel.data(),
+    if (!wire_) co_return error(Errc::io_error, "TLS: out of memory");
+    if (const Result<> done = co_await handshake(); !done) co_return error(Errc::access_denied, done.error().detail);
+    if (SSL_export_keying_material(ssl_.get(), binding_.data(), binding_.size(), kBindingLabel.data(),
                                    kBindingLabel.size(), nullptr, 0, 0) != 1) {
       co_return error(Errc::access_denied, "TLS: cannot export the channel binding");
     }
@@ -39,37 +48,106 @@ class TlsChannel final : public Channel {
   ChannelBinding binding() const override { return binding_; }
 
   Task<std::size_t> read_some(ReadInto into) override {
-    // The engine fills one run at a time.
-    asio::mutable_buffer first;
-    for (const auto& run : into) {
-      if (first.size() == 0) first = run;
+    while (true) {
+      CO_TRY_LET(const std::size_t bytes, decrypt(into));
+      if (bytes > 0) co_return bytes;
+      CO_TRY(co_await receive());
     }
-    const auto [failure, bytes] = co_await stream_.async_read_some(first, asio::as_tuple(asio::use_awaitable));
-    if (failure) co_return error(Errc::io_error, "TLS: " + failure.message());
-    co_return bytes;
   }
 
   Task<> write(std::span<const asio::const_buffer> buffers) override {
-    const auto [failure, bytes] = co_await asio::async_write(stream_, buffers, asio::as_tuple(asio::use_awaitable));
-    if (failure) co_return error(Errc::io_error, "TLS: " + failure.message());
-    co_return Unit{};
+    for (const asio::const_buffer& buffer : buffers) {
+      // A write that did not fit is repeated with the same arguments, and continues where it stopped.
+      while (buffer.size() > 0) {
+        std::size_t written = 0;
+        ERR_clear_error();
+        CO_TRY_LET(const bool done, outcome(SSL_write_ex(ssl_.get(), buffer.data(), buffer.size(), &written)));
+        if (done) break;
+        if (!SSL_want_write(ssl_.get())) co_return error(Errc::io_error, "TLS: unexpected handshake");
+        CO_TRY(co_await send());
+      }
+    }
+    co_return co_await send();
   }
 
   void end_receiving() override {
     error_code ignored;
-    stream_.lowest_layer().shutdown(Socket::shutdown_receive, ignored);
+    socket_.shutdown(Socket::shutdown_receive, ignored);
   }
 
   void cut() override {
     error_code ignored;
-    stream_.lowest_layer().close(ignored);
+    socket_.close(ignored);
   }
 
  private:
   static constexpr std::string_view kBindingLabel = "EXPORTER-Channel-Binding";  // RFC 9266, without a context.
+  static constexpr std::size_t kBufferBytes = 128 << 10;                         // In each direction.
 
-  ssl::stream<Socket> stream_;
-  const TlsFiles::Role role_;
+  /// Whether the call has completed. If not, it waits for the buffers.
+  Result<bool> outcome(int returned) const {
+    if (returned == 1) return true;
+    const int why = SSL_get_error(ssl_.get(), returned);
+    if (why == SSL_ERROR_WANT_READ || why == SSL_ERROR_WANT_WRITE) return false;
+    const char* const reason = ERR_reason_error_string(ERR_get_error());
+    return error(Errc::io_error, std::string("TLS: ") + (reason != nullptr ? reason : "the connection has ended"));
+  }
+
+  Task<> handshake() {
+    while (true) {
+      ERR_clear_error();
+      const Result<bool> done = outcome(SSL_do_handshake(ssl_.get()));
+      const Result<> sent = co_await send();  // Also the alert that explains a failure.
+      if (!done) co_return done.error();
+      if (!sent || *done) co_return sent;
+      if (SSL_want_read(ssl_.get())) CO_TRY(co_await receive());
+    }
+  }
+
+  /// As much as has arrived and fits.
+  Result<std::size_t> decrypt(ReadInto into) {
+    std::size_t total = 0;
+    for (asio::mutable_buffer& run : into) {
+      while (run.size() > 0) {
+        std::size_t bytes = 0;
+        ERR_clear_error();
+        TRY_LET(const bool done, outcome(SSL_read_ex(ssl_.get(), run.data(), run.size(), &bytes)));
+        if (!done) return total;
+        run += bytes;
+        total += bytes;
+      }
+    }
+    return total;
+  }
+
+  /// Only a read takes bytes out of that buffer, so the room stays in place meanwhile.
+  Task<> receive() {
+    char* room = nullptr;
+    const int room_bytes = BIO_nwrite0(wire_.get(), &room);
+    if (room_bytes <= 0) co_return error(Errc::io_error, "TLS: the receive buffer is full");
+    const auto [failure, bytes] = co_await socket_.async_read_some(
+        asio::buffer(room, static_cast<std::size_t>(room_bytes)), asio::as_tuple(asio::use_awaitable));
+    if (failure) co_return error(Errc::io_error, "TLS: " + failure.message());
+    BIO_nwrite(wire_.get(), &room, static_cast<int>(bytes));
+    co_return Unit{};
+  }
+
+  /// Empties the buffer of encrypted records.
+  Task<> send() {
+    while (BIO_ctrl_pending(wire_.get()) > 0) {
+      char* records = nullptr;
+      const auto pending = static_cast<std::size_t>(BIO_nread0(wire_.get(), &records));
+      const auto [failure, bytes] =
+          co_await socket_.async_write_some(asio::buffer(records, pending), asio::as_tuple(asio::use_awaitable));
+      if (failure) co_return error(Errc::io_error, "TLS: " + failure.message());
+      BIO_nread(wire_.get(), &records, static_cast<int>(bytes));
+    }
+    co_return Unit{};
+  }
+
+  Socket socket_;
+  std::unique_ptr<SSL, decltype(&SSL_free)> ssl_;
+  std::unique_ptr<BIO, decltype(&BIO_free)> wire_{nullptr, BIO_free};  ///< The socket's end of the pair.
   ChannelBinding binding_{};
 };
 
