@@ -145,9 +145,9 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   pipeline->changed.notify();
 }
 
-asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost) {
+asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost, std::int64_t bucket_cost_min = 0) {
   Units units;
-  units.first = co_await pipeline.window.acquire(cost);
+  units.first = co_await pipeline.window.acquire(std::max(cost, bucket_cost_min));
   units.second = co_await pipeline.resources.window.acquire(cost);
   co_return units;
 }
@@ -190,6 +190,13 @@ asio::awaitable<void> transfer_batch(std::shared_ptr<Pipeline> pipeline, Batch b
   pipeline->changed.notify();
 }
 
+/// Batches that share a bandwidth limit all end together, so a bucket's window holds only a few seconds of them.
+std::int64_t paced_cost(const Pipeline& pipeline, std::uint64_t bytes) {
+  constexpr std::uint64_t kSecondsInFlight = 4, kWindow = kTransferWindowBytes;
+  const std::uint64_t rate = pipeline.resources.services.peers.bytes_per_second();
+  return rate == 0 ? 0 : static_cast<std::int64_t>(std::min(bytes * kWindow / rate / kSecondsInFlight, kWindow));
+}
+
 /// Runs until Pipeline::unbatched is empty.
 asio::awaitable<void> start_batches(std::shared_ptr<Pipeline> pipeline) {
   auto& queue = pipeline->unbatched;
@@ -203,7 +210,7 @@ asio::awaitable<void> start_batches(std::shared_ptr<Pipeline> pipeline) {
       bytes += step->wanted->size_bytes;
       batch.push_back({step});
     }
-    Units units = co_await acquire_units(*pipeline, transfer_cost(bytes));
+    Units units = co_await acquire_units(*pipeline, transfer_cost(bytes), paced_cost(*pipeline, bytes));
     // Not before the wait: a step that finds the queue empty starts this coroutine again.
     queue.erase(queue.begin(), queue.begin() + std::ssize(batch));
     if (pipeline->aborted()) break;

@@ -35,6 +35,9 @@ class Bandwidth {
     if (bytes_per_second_.exchange(rate) != rate) limiter_.restart(now);
   }
 
+  /// This node's share. 0: no limit.
+  std::uint64_t bytes_per_second() const { return bytes_per_second_; }
+
   /// The most to read at once, so that concurrent transfers take turns.
   std::size_t piece_bytes() const {
     const std::uint64_t rate = bytes_per_second_;

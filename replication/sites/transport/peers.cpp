@@ -272,6 +272,8 @@ Task<std::unique_ptr<objects::BodySource>> Peers::open(const Member& peer, std::
 
 void Peers::note_leadership(metadata::GroupId group) { state_->shared.bandwidth.note_leadership(group); }
 
+std::uint64_t Peers::bytes_per_second() const { return state_->shared.bandwidth.bytes_per_second(); }
+
 void Peers::stop() {
   state_->shared.stopped = true;
   for (std::size_t i = 0; i < state_->links.size(); ++i) {

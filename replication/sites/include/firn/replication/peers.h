@@ -58,6 +58,8 @@ class Peers {
 
   /// This node pulls for a metadata group, and so gets that group's share of the bandwidth for the next seconds.
   void note_leadership(metadata::GroupId group);
+  /// This node's share of the bandwidth, as of the last call. 0: no limit.
+  std::uint64_t bytes_per_second() const;
 
   /// Aborts all calls. From the main thread.
   void stop();
