@@ -28,6 +28,8 @@ pub enum Input {
     Message(Vec<u8>),
     /// No member of that number can be reached.
     Unreachable(u64),
+    /// Another group of this node has a silent leader.
+    Wake,
     Change(ConfChangeType, u64),
     Transfer(u64),
     Compact(u64),
@@ -161,6 +163,7 @@ impl Driver {
             }
             Input::Message(bytes) => self.step(&bytes)?,
             Input::Unreachable(node) => self.unreachable(node),
+            Input::Wake => self.wake(),
             Input::Change(kind, member) => {
                 let mut change = ConfChange::default();
                 change.set_change_type(kind);

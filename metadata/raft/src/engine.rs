@@ -212,6 +212,7 @@ impl Engine {
 
     fn spawn(&self, node: RawNode<Store>, tick: Duration, start: u64) -> std::io::Result<()> {
         let (inputs, taken) = channel();
+        crate::rest::register_group(node.raft.id, inputs.clone());
         let (writer, writer_jobs) = channel();
         let (applier, applier_jobs) = channel();
         let mut threads = Vec::new();

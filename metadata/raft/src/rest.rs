@@ -3,13 +3,14 @@
 //! Ticks only detect failures, so resting cannot affect safety. A request that gets no response wakes all members.
 
 use std::collections::HashSet;
-use std::sync::OnceLock;
+use std::sync::mpsc::Sender;
+use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use raft::eraftpb::{Message, MessageType};
 use raft::StateRole;
 
-use crate::driver::Driver;
+use crate::driver::{Driver, Input};
 use crate::writer::send_all;
 
 /// Between the heartbeats of a resting leader.
@@ -18,6 +19,8 @@ const PERIOD_TICKS: u32 = 40;
 const AWAKE_TICKS: u32 = 40;
 /// A read without a response for this long wakes the group.
 const READ_PATIENCE_TICKS: u32 = 2;
+/// The ticks by which a leader's heartbeat may be late before this node's other groups are woken.
+const LATE_HEARTBEAT_TICKS: usize = 2;
 
 // Values of `reject_hint`, which Raft and earlier releases ignore in heartbeats and their responses.
 /// In a heartbeat: the leader rests. In a response: the sender is ready to.
@@ -58,6 +61,20 @@ impl Rest {
     }
 }
 
+/// The groups of this process, each with its node's number.
+static GROUPS: Mutex<Vec<(u32, Sender<Input>)>> = Mutex::new(Vec::new());
+
+pub fn register_group(member: u64, inputs: Sender<Input>) {
+    let mut groups = GROUPS.lock().unwrap_or_else(|e| e.into_inner());
+    groups.push((member as u32, inputs));
+}
+
+/// A silent node may lead several groups. A request that reads them in turn must not wait for an election in each.
+fn wake_all_groups(member: u64) {
+    let mut groups = GROUPS.lock().unwrap_or_else(|e| e.into_inner());
+    groups.retain(|(node, inputs)| *node != member as u32 || inputs.send(Input::Wake).is_ok());
+}
+
 /// Half a period to one and a half from `now`. All groups of a process get the same times, so their heartbeats to a
 /// node share packets.
 fn next_period(now: Instant, period: Duration) -> Instant {
@@ -76,7 +93,16 @@ impl Driver {
 
     /// Call it when a tick is due. Returns whether to skip Raft's tick.
     pub fn rests(&mut self, now: Instant) -> bool {
-        if self.read_is_late_at().is_some_and(|late| late <= now) {
+        let raft = &self.node.raft;
+        let is_read_late = self.read_is_late_at().is_some_and(|late| late <= now);
+        let is_leader_silent = match self.rest.until {
+            Some(_) => is_read_late,
+            None => raft.election_elapsed == raft.heartbeat_timeout() + LATE_HEARTBEAT_TICKS,
+        };
+        if is_leader_silent && raft.state == StateRole::Follower {
+            wake_all_groups(raft.id);
+        }
+        if is_read_late {
             self.rest.read = None;
             self.wake();
         }

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <thread>
@@ -73,6 +74,27 @@ TEST_F(RestingGroup, EveryMemberAppliesAWriteWithoutBeingAsked) {
   ASSERT_TRUE(cluster.wait_until([this] { return is_silent(); }));
   for (std::uint32_t node = 1; node <= 4; ++node) {
     EXPECT_EQ(cluster.node(node).status().applied_index, cluster.node(leader).status().applied_index) << node;
+  }
+}
+
+class RestingGroups : public RestingGroup {
+ protected:
+  RestingGroups() { cluster.options.groups = 4; }
+};
+
+TEST_F(RestingGroups, AReadInOneGroupMakesAllReplaceASilentLeader) {
+  const auto hands_over = [this](Node* group) { return cluster.run(group->transfer_leadership(NodeId{leader})); };
+  const auto is_led_by_it = [this](const Node* group) { return group->leader().value == leader; };
+  ASSERT_TRUE(cluster.wait_until([&] {
+    for (std::uint32_t node = 1; node <= 3; ++node) std::ranges::for_each(cluster.node(node).groups(), hands_over);
+    return is_silent() && std::ranges::all_of(cluster.node(kLearner).groups(), is_led_by_it);
+  }));
+  cluster.network().cut_off(NodeId{leader}, 4);
+  EXPECT_TRUE(read_at(kLearner));
+  // The other groups' timeouts began with this one's, and are at most twice as long.
+  std::this_thread::sleep_for(2s);
+  for (std::uint32_t node = 1; node <= 3; ++node) {
+    EXPECT_TRUE(node == leader || std::ranges::none_of(cluster.node(node).groups(), is_led_by_it)) << node;
   }
 }
 
