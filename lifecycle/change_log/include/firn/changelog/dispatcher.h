@@ -245,6 +245,7 @@ class Dispatcher {
       std::erase_if(lanes_, [this](const auto& named) {
         return named.second.backlogs.empty() && (!named.second.target || polled_.empty());
       });
+      if (polled_.empty()) targets_loaded_ = 0;
     }
     expiring_ = false;
   }
