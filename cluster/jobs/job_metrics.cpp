@@ -37,8 +37,10 @@ void JobMetrics::count(const LastStep& step) {
   if (step.result == StepResult::failed) {
     failures_.add();
   } else if (step.result != StepResult::cancelled) {
-    last_success_.set(step.finished_ms / 1'000);
+    note_success(step.finished_ms);
   }
 }
+
+void JobMetrics::note_success(UnixMs time_ms) { last_success_.set(time_ms / 1'000); }
 
 }  // namespace firn::jobs

@@ -14,6 +14,7 @@ class JobMetrics {
   void set_active(bool active);
   void set_progress(Progress progress);
   void count(const LastStep& step);
+  void note_success(UnixMs time_ms);
 
  private:
   Counter& runs_;

@@ -118,7 +118,11 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
     const auto is_quiet = [&] { return std::abs(context_.clock.now_unix_ms() - begun_ms) < outcome->quiet.count(); };
     while (outcome && is_quiet() && !woken_ && !stopping() && changes != 0 &&
            changes == count_changes(context_.metadata, job_.scope, group_)) {
-      status_.next_run_ms = context_.clock.now_unix_ms() + rest.count();
+      // The step would have succeeded. Otherwise a later failure would seem to have lasted since the last real one.
+      const UnixMs now_ms = context_.clock.now_unix_ms();
+      status_.last_success_ms = now_ms;
+      metrics_.note_success(now_ms);
+      status_.next_run_ms = now_ms + rest.count();
       co_await sleep(between_steps_, rest);
     }
   }

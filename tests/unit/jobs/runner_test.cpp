@@ -141,6 +141,7 @@ TEST_F(Jobs, AQuietJobRunsAgainAfterAChangeAWakeOrItsTime) {
   EXPECT_EQ(steps_after_some_intervals(), 3U);
   clock.now_ms += 29'000;
   EXPECT_EQ(steps_after_some_intervals(), 3U);
+  EXPECT_EQ(status().last_success_ms, clock.now_ms);
   clock.now_ms += 1'000;
   EXPECT_EQ(steps_after_some_intervals(), 4U);
   clock.now_ms -= 3'600'000;
