@@ -195,6 +195,16 @@ void encode_recovery(const Hello& hello, json::object& object) {
 
 }  // namespace
 
+Hello as_request(Hello hello, bool wants_report) {
+  hello.wants_report = wants_report;
+  if (hello.begun) {
+    hello.drives.clear();
+    hello.reads_since.clear();
+    hello.other_open_leases.clear();
+  }
+  return hello;
+}
+
 std::string encode(const Hello& hello) {
   json::array reads(hello.reads_since.begin(), hello.reads_since.end());
   json::object object{{"release", hello.release},

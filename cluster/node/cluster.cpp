@@ -194,13 +194,7 @@ std::vector<Hello> Cluster::newcomers() const {
 }
 
 Task<Hello> Cluster::ask(NodeId node, bool with_report) {
-  Hello request = hello(node);
-  request.wants_report = with_report;
-  if (request.begun) {  // Only responses are read for these.
-    request.drives.clear();
-    request.reads_since.clear();
-    request.other_open_leases.clear();
-  }
+  const Hello request = as_request(hello(node), with_report);
   CO_TRY_LET(const std::string text, co_await transport_->hello(node, encode(request), kHelloDeadline));
   CO_TRY_LET(auto hello, decode_hello(text));
   if (hello.node != node) {

@@ -84,6 +84,9 @@ struct Hello {
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
 };
 
+/// Leaves out what is only read from responses.
+Hello as_request(Hello hello, bool wants_report);
+
 /// Encodes all fields as JSON, except the multi-group fields if there is one metadata group. Decoding skips unknown
 /// fields, so that later releases can add some.
 std::string encode(const Hello& hello);
