@@ -57,6 +57,7 @@ Repair::Progress Repairer::progress() const {
 Task<jobs::Outcome> Repairer::step(jobs::Run& run) {
   run_ = &run;
   repaired_before_step_ = repaired_;
+  list_was_empty_ = true;
   const Result<> forgotten = co_await forget_removed();
   const Result<bool> recorded = co_await record_reports();
   const auto begun = context_.clock.steady_now();
@@ -76,7 +77,9 @@ Task<jobs::Outcome> Repairer::step(jobs::Run& run) {
     co_return jobs::Outcome{jobs::Outcome::Kind::worked, "repaired " + count + " extents"};
   }
   if (failing_ > 0) co_return error(last_failure_, std::to_string(failing_) + " extents could not be repaired");
-  co_return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to repair on this node"};
+  // A listed extent can become repairable without a change of the metadata, when a drive responds again.
+  const auto quiet = list_was_empty_ && removed_.empty() ? jobs::kQuiet : std::chrono::seconds(0);
+  co_return jobs::Outcome{jobs::Outcome::Kind::idle, "nothing to repair on this node", quiet};
 }
 
 Task<bool> Repairer::record_reports() {
@@ -126,6 +129,7 @@ Task<bool> Repairer::repair_turn(unsigned turn) {
   for (bool more = true; more && !run_->stopping();) {
     CO_TRY_LET(const Extents page, co_await context_.metadata.list_degraded(after, kBatch));
     more = page.size() == kBatch;
+    list_was_empty_ &= page.empty();
     for (auto next = page.begin(); next != page.end() && !run_->stopping();) {
       Extents chosen = choose(next, page.end(), turn);
       after = std::prev(next)->extent;

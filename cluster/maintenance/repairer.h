@@ -85,6 +85,7 @@ class Repairer final : public Repair {
   std::deque<volume::DamagedRecord> reports_;
   std::set<volume::RecordKey> reported_;
   unsigned turns_seen_ = 0;  ///< Bit i: the list had an extent of turn i.
+  bool list_was_empty_ = true;
   std::chrono::steady_clock::time_point next_look_;
   std::uint64_t spent_bytes_ = 0;  ///< Read and written since the last rest.
   struct Removed {
