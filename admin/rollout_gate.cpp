@@ -64,27 +64,29 @@ boost::asio::awaitable<void> RolloutGate::review() {
   for (const health::Code code : kHoldingCodes) {
     if (auto problem = monitor_.find_own(code)) problems.push_back(*std::move(problem));
   }
-  if (was_settled_ && problems.empty()) co_return publish({}, false);
+  if (was_settled_ && problems.empty()) co_return publish(StopVerdict::allow(), false);
 
   const Heartbeats heartbeats = co_await node_.cluster()->ask_all(!problems.empty());
   std::erase_if(problems, [&](const HealthProblem& problem) { return is_shared(problem, heartbeats); });
-  std::string why;
-  if (!problems.empty()) {
-    why = "no other node has its problem " + problems.front().code;
-  } else if (!was_settled_) {
-    const Result<std::string> found = co_await why_unsettled(node_.services(), heartbeats);
-    why = found ? *found : "the metadata cannot be read: " + describe_failure(found.error());
-    was_settled_ = why.empty();
-  }
-  const bool holds = !why.empty() && may_hold_rollout(node_.cluster()->own(), heartbeats);
-  publish(std::move(why), holds);
+  const StopVerdict verdict = co_await judge(problems, heartbeats);
+  publish(verdict, !verdict.is_allowed() && may_hold_rollout(node_.cluster()->own(), heartbeats));
 }
 
-void RolloutGate::publish(std::string why, bool holds) {
+boost::asio::awaitable<StopVerdict> RolloutGate::judge(const std::vector<HealthProblem>& problems,
+                                                       const Heartbeats& heartbeats) {
+  if (!problems.empty()) co_return StopVerdict::deny("no other node has its problem " + problems.front().code);
+  if (was_settled_) co_return StopVerdict::allow();
+  const Result<StopVerdict> verdict = co_await judge_rollout(node_.services(), heartbeats);
+  if (!verdict) co_return StopVerdict::deny("the metadata cannot be read: " + describe_failure(verdict.error()));
+  was_settled_ = verdict->is_allowed();
+  co_return *verdict;
+}
+
+void RolloutGate::publish(const StopVerdict& verdict, bool holds) {
   StopState& state = node_.cluster()->stops();
-  state.unsettled = !why.empty();
+  state.unsettled = !verdict.is_allowed();
   state.holds_rollout = holds;
-  state.why_unsettled = std::move(why);
+  state.why_unsettled = verdict.reason();
   const std::string shown = holds && state.is_probed ? state.why_unsettled : "";
   const auto now = std::chrono::steady_clock::now();
   if (shown == logged_ || (!shown.empty() && now < next_log_) || node_.state().closing()) return;

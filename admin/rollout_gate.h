@@ -3,8 +3,10 @@
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <string>
+#include <vector>
 
 #include "firn/base/gate.h"
+#include "firn/cluster/health/stop_rules.h"
 #include "firn/node/node.h"
 
 namespace firn::server {
@@ -27,7 +29,9 @@ class RolloutGate {
  private:
   boost::asio::awaitable<void> run();
   boost::asio::awaitable<void> review();
-  void publish(std::string why, bool holds);
+  /// `problems` are those that only this node has.
+  boost::asio::awaitable<StopVerdict> judge(const std::vector<HealthProblem>& problems, const Heartbeats& heartbeats);
+  void publish(const StopVerdict& verdict, bool holds);
 
   Node& node_;
   health::Monitor& monitor_;

@@ -38,6 +38,7 @@ firn_library(cluster
     include/firn/cluster/health/drive_condition.h
     include/firn/cluster/health/rebuild_forecast.h
     include/firn/cluster/health/stop_rules.h
+    include/firn/cluster/health/stop_verdict.h
     include/firn/cluster/map/map_keeper.h
     include/firn/cluster/map/until_led.h
     include/firn/cluster/map/watched_volumes.h

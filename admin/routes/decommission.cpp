@@ -43,8 +43,8 @@ Task<boost::json::object> check_stop(const RouteRequest& request, const NodeServ
   if (!node.cluster->roster().find(candidate)) co_return denial("There is no such node.");
   const Heartbeats heartbeats = co_await node.cluster->ask_all();
   const bool adds_nodes = request.http.parameter("adds-nodes") == "1";
-  CO_TRY_LET(const std::string why, co_await why_needed(node, heartbeats, candidate, adds_nodes));
-  co_return boost::json::object{{"may_stop", why.empty()}, {"why", why}};
+  CO_TRY_LET(const StopVerdict verdict, co_await judge_stop(node, heartbeats, candidate, adds_nodes));
+  co_return boost::json::object{{"may_stop", verdict.is_allowed()}, {"why", verdict.reason()}};
 }
 
 Task<> drain_drive(const RouteRequest& request, Controller* controller) {

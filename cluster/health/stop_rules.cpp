@@ -42,7 +42,7 @@ StopCheck::StopCheck(State state, NodeSet candidates) : state_(std::move(state))
   }
 }
 
-std::string StopCheck::quorum_loss() const {
+StopVerdict StopCheck::check_quorum() const {
   metadata::MapRecord healthy = state_.map;
   for (auto& drive : healthy.drives) drive.out = drive.uuid == Uuid{};
   const auto can_write = [this](const metadata::MapRecord& map, const NodeSet& without) {
@@ -54,17 +54,19 @@ std::string StopCheck::quorum_loss() const {
     for (const auto& members : state_.groups) {
       if (members.size() < kSpareVoterMembersMin || has_voter_majority(members, without)) continue;
       if (!has_voter_majority(members, state_.down)) continue;
-      return fmt::format("without node {}, the metadata would have no majority of voters", node.value);
+      return StopVerdict::deny(
+          fmt::format("without node {}, the metadata would have no majority of voters", node.value));
     }
     if (!can_write(state_.map, {node}) && can_write(state_.map, {}) && can_write(healthy, {node})) {
-      return fmt::format("without node {}, too few drives would accept writes", node.value);
+      return StopVerdict::deny(fmt::format("without node {}, too few drives would accept writes", node.value));
     }
     if (!state_.full.empty() && !has_room_without({node}) && has_room_without({}) && can_write(healthy, {node})) {
-      return fmt::format("without node {}, too few drives would accept writes, because node {} has a full drive",
-                         node.value, owner_of(state_.map, *state_.full.begin()).value);
+      return StopVerdict::deny(
+          fmt::format("without node {}, too few drives would accept writes, because node {} has a full drive",
+                      node.value, owner_of(state_.map, *state_.full.begin()).value));
     }
   }
-  return {};
+  return StopVerdict::allow();
 }
 
 /// Whether the leader would form sets that avoid the full drives.
@@ -80,9 +82,9 @@ bool StopCheck::has_room_without(const NodeSet& nodes) const {
   return is_minority(full, online) && has_write_quorum(map, state_.feature_level);
 }
 
-std::string StopCheck::read_loss(SetId id, erasure::ShardMask missing) const {
+StopVerdict StopCheck::check_reads(SetId id, erasure::ShardMask missing) const {
   const auto found = sets_.find(id);
-  if (found == sets_.end() || !found->second.availability.is_readable(missing)) return {};
+  if (found == sets_.end() || !found->second.availability.is_readable(missing)) return StopVerdict::allow();
   const Set& set = found->second;
   for (const auto& [node, shards] : set.candidate_shards) {
     if (set.availability.is_readable(missing | shards)) continue;
@@ -90,16 +92,18 @@ std::string StopCheck::read_loss(SetId id, erasure::ShardMask missing) const {
     const std::string cause = offline != 0      ? "other shards are offline on " + drives_of(set, offline)
                               : unrepaired != 0 ? "repair has not rebuilt their shards on " + drives_of(set, unrepaired)
                                                 : "their shards are being moved";
-    return fmt::format("without node {}, some objects would be unreadable, because {}", node.value, cause);
+    return StopVerdict::deny(
+        fmt::format("without node {}, some objects would be unreadable, because {}", node.value, cause));
   }
-  return {};
+  return StopVerdict::allow();
 }
 
-std::string StopCheck::pending_repair(SetId id, erasure::ShardMask missing) const {
+StopVerdict StopCheck::check_repair(SetId id, erasure::ShardMask missing) const {
   const auto found = sets_.find(id);
-  if (found == sets_.end() || !found->second.availability.is_readable(missing)) return {};
+  if (found == sets_.end() || !found->second.availability.is_readable(missing)) return StopVerdict::allow();
   const erasure::ShardMask pending = missing & ~found->second.availability.offline;
-  return pending == 0 ? "" : "repair is rebuilding shards on " + drives_of(found->second, pending);
+  if (pending == 0) return StopVerdict::allow();
+  return StopVerdict::deny("repair is rebuilding shards on " + drives_of(found->second, pending));
 }
 
 std::string StopCheck::drives_of(const Set& set, erasure::ShardMask shards) const {

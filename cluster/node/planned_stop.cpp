@@ -51,8 +51,8 @@ std::set<DriveIndex> reported_full_drives(const Cluster& cluster, Heartbeats hea
 
 /// The heartbeats, `map` and the repair queue must be read in this order. A node serves only after its replaced drives
 /// are marked out, and they are marked in only after their shards are in the queue.
-Task<std::string> find_stop_obstacle(const NodeServices& node, const Heartbeats& heartbeats,
-                                     const metadata::MapRecord& map, const StopQuestion& question) {
+Task<StopVerdict> apply_stop_rules(const NodeServices& node, const Heartbeats& heartbeats,
+                                   const metadata::MapRecord& map, const StopQuestion& question) {
   StopCheck::State state{map, node.metadata.applied_feature_level(), {}, nodes_down(heartbeats)};
   if (!question.ignores_full_drives) state.full = reported_full_drives(*node.cluster, heartbeats);
   for (const auto* const group : node.metadata_node.groups()) {
@@ -64,74 +64,77 @@ Task<std::string> find_stop_obstacle(const NodeServices& node, const Heartbeats&
   }
   const StopCheck check(std::move(state), question.candidates);
   for (const metadata::SetRecord& set : map.sets) {
-    std::string loss = check.read_loss(set.id, 0);
-    if (loss.empty()) continue;
+    StopVerdict reads = check.check_reads(set.id, 0);
+    if (reads.is_allowed()) continue;
     CO_TRY_LET(const auto extents, co_await node.metadata.list_extents(set.id, {}, 1));
-    if (!extents.empty()) co_return loss;
+    if (!extents.empty()) co_return reads;
   }
-  if (std::string loss = check.quorum_loss(); !loss.empty()) co_return loss;
+  if (StopVerdict quorum = check.check_quorum(); !quorum.is_allowed()) co_return quorum;
   for (ExtentId after;;) {
     if (node.state.closing() || Steady::now() > question.deadline) co_return Errc::cancelled;
     CO_TRY_LET(const auto page, co_await node.metadata.list_degraded(after, kStopCheckPageExtents));
     for (const metadata::DegradedExtent& extent : page) {
-      std::string why = question.waits_for_repair ? check.pending_repair(extent.set, extent.missing) : "";
-      if (why.empty()) why = check.read_loss(extent.set, extent.missing);
-      if (!why.empty()) co_return why;
+      if (question.waits_for_repair) {
+        if (StopVerdict repair = check.check_repair(extent.set, extent.missing); !repair.is_allowed()) co_return repair;
+      }
+      if (StopVerdict reads = check.check_reads(extent.set, extent.missing); !reads.is_allowed()) co_return reads;
     }
-    if (page.size() < kStopCheckPageExtents) co_return std::string();
+    if (page.size() < kStopCheckPageExtents) co_return StopVerdict::allow();
     after = page.back().extent;
   }
 }
 
-Task<std::string> ask_about(const NodeServices& node, const Heartbeats& heartbeats, StopQuestion question) {
+Task<StopVerdict> ask_about(const NodeServices& node, const Heartbeats& heartbeats, StopQuestion question) {
   CO_TRY_LET(const metadata::MapRecord map, co_await node.metadata.cluster_map());
-  co_return co_await find_stop_obstacle(node, heartbeats, map, question);
+  co_return co_await apply_stop_rules(node, heartbeats, map, question);
 }
 
 /// One attempt. A node first claims the turn in its heartbeat, and then checks again. If two nodes do so at once, at
 /// least one sees the other's claim.
 ///
 /// `others_stayed` is the last time at which another node was seen to stay.
-Task<std::string> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {
+Task<StopVerdict> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {
   StopState& state = node.cluster->stops();
   while (true) {
     const Heartbeats heartbeats = co_await node.cluster->ask_all();
     if (!all_others_stop(heartbeats)) others_stayed = Steady::now();
     if (Steady::now() > others_stayed + kWholeStopWait) {
       log::info("stopping at once: no other node stays");
-      co_return std::string();
+      co_return StopVerdict::allow();
     }
     for (const auto& [peer, heartbeat] : heartbeats) {
       if (heartbeat && (heartbeat->closing || heartbeat->leaving)) {
-        co_return fmt::format("node {} is stopping", peer.value);
+        co_return StopVerdict::deny(fmt::format("node {} is stopping", peer.value));
       }
     }
     const StopQuestion question{.candidates = NodeSet{node.cluster->own()}, .deadline = deadline};
-    CO_TRY_LET(std::string why, co_await ask_about(node, heartbeats, question));
-    if (!why.empty() || !state.waits.exchange(false)) co_return why;
+    CO_TRY_LET(StopVerdict verdict, co_await ask_about(node, heartbeats, question));
+    if (!verdict.is_allowed() || !state.waits.exchange(false)) co_return verdict;
   }
 }
 
 }  // namespace
 
-Task<std::string> why_needed(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate,
+Task<StopVerdict> judge_stop(const NodeServices& node, const Heartbeats& heartbeats, NodeId candidate,
                              bool adds_nodes) {
   return ask_about(node, heartbeats, {.candidates = NodeSet{candidate}, .ignores_full_drives = adds_nodes});
 }
 
-Task<std::string> why_unsettled(const NodeServices& node, const Heartbeats& heartbeats) {
+Task<StopVerdict> judge_rollout(const NodeServices& node, const Heartbeats& heartbeats) {
   CO_TRY_LET(const metadata::MapRecord map, co_await node.metadata.cluster_map());
   for (const auto& [index, drive] : node.drives.local()) {
     const metadata::DriveRecord* const record = find_drive(map, index);
     if (record != nullptr && record->out && record->uuid == drive->identity().drive && !drive->fenced()) {
-      co_return spelled(index) + " is not marked in yet";
+      co_return StopVerdict::deny(spelled(index) + " is not marked in yet");
     }
   }
   CO_TRY_LET(const Reconciliation reconciliation, co_await load_reconciliation(node.metadata, map));
-  if (reconciliation != Reconciliation::done) co_return std::string("the recovered metadata is not reconciled yet");
+  if (reconciliation != Reconciliation::done) {
+    co_return StopVerdict::deny("the recovered metadata is not reconciled yet");
+  }
   StopQuestion question{.waits_for_repair = true};
   for (const NodeId each : node.cluster->roster().nodes()) question.candidates.insert(each);
-  co_return co_await find_stop_obstacle(node, heartbeats, map, question);
+  co_return co_await apply_stop_rules(node, heartbeats, map, question);
 }
 
 boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::seconds limit) {
@@ -146,10 +149,11 @@ boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::s
     const auto begun = Steady::now();
     if (std::ranges::all_of(node.metadata_node.groups(), has_leader)) {
       led = begun;
-      const Result<std::string> why = co_await claim_turn(node, deadline, others_stayed);
-      if (why && why->empty()) break;
+      const Result<StopVerdict> verdict = co_await claim_turn(node, deadline, others_stayed);
+      if (verdict && verdict->is_allowed()) break;
       state.waits = true;
-      if (why.code() != Errc::cancelled) state.why_waiting = why.value_or("the metadata cannot be read");
+      if (verdict.code() != Errc::cancelled)
+        state.why_waiting = verdict ? verdict->reason() : "the metadata cannot be read";
     } else if (begun > led + kTurnLeaderlessMax) {
       log::warn("stopping without a turn: the metadata has no leader");
       break;

@@ -78,10 +78,10 @@ class Restarts {
   /// Stops the node if the stop rules allow it, and compares their verdict with what the drives hold.
   bool stop_if_granted(NodeId node, const server::NodeSet& down, const std::vector<metadata::Node::Member>& members) {
     const server::StopCheck rules({map_, metadata::kFeatureLevel, {members}, down}, {node});
-    std::string obstacle = rules.quorum_loss();
-    for (const auto& [key, extent] : committed_) obstacle += rules.read_loss(set_of_.at(extent), 0);
-    for (const auto& extent : degraded()) obstacle += rules.read_loss(extent.set, extent.missing);
-    if (!obstacle.empty()) return false;
+    bool is_allowed = rules.check_quorum().is_allowed();
+    for (const auto& [key, extent] : committed_) is_allowed &= rules.check_reads(set_of_.at(extent), 0).is_allowed();
+    for (const auto& extent : degraded()) is_allowed &= rules.check_reads(extent.set, extent.missing).is_allowed();
+    if (!is_allowed) return false;
 
     const auto has_majority = [&](NodeId without) {
       int lead = 0;

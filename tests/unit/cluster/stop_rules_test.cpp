@@ -29,7 +29,7 @@ StopCheck::State state_of(std::uint32_t nodes, std::uint32_t voters, NodeSet dow
 std::string first_read_loss(const StopCheck::State& state, std::uint32_t node) {
   const StopCheck check(state, numbered({node}));
   for (const auto& set : state.map.sets) {
-    if (std::string loss = check.read_loss(set.id, 0); !loss.empty()) return loss;
+    if (std::string loss = check.check_reads(set.id, 0).reason(); !loss.empty()) return loss;
   }
   return {};
 }
@@ -39,7 +39,7 @@ TEST(StopCheck, LetsAnyNodeOfAHealthyClusterStop) {
     const auto state = state_of(nodes, nodes < 5 ? 3 : 5);
     for (std::uint32_t node = 1; node <= nodes; ++node) {
       EXPECT_EQ(first_read_loss(state, node), "");
-      EXPECT_EQ(StopCheck(state, numbered({node})).quorum_loss(), "");
+      EXPECT_EQ(StopCheck(state, numbered({node})).check_quorum().reason(), "");
     }
   }
 }
@@ -53,26 +53,27 @@ TEST(StopCheck, NamesTheDrivesThatMakeANodeNeeded) {
 }
 
 TEST(StopCheck, KeepsAMajorityOfVoters) {
-  EXPECT_THAT(StopCheck(state_of(4, 2), numbered({1})).quorum_loss(), HasSubstr("majority"));
-  EXPECT_EQ(StopCheck(state_of(4, 2), numbered({4})).quorum_loss(), "");
-  EXPECT_THAT(StopCheck(state_of(7, 5, numbered({1, 2})), numbered({3})).quorum_loss(), HasSubstr("majority"));
+  EXPECT_THAT(StopCheck(state_of(4, 2), numbered({1})).check_quorum().reason(), HasSubstr("majority"));
+  EXPECT_EQ(StopCheck(state_of(4, 2), numbered({4})).check_quorum().reason(), "");
+  EXPECT_THAT(StopCheck(state_of(7, 5, numbered({1, 2})), numbered({3})).check_quorum().reason(),
+              HasSubstr("majority"));
 }
 
 TEST(StopCheck, KeepsWritesPossibleWhereTheHealthyClusterWould) {
   auto four = state_of(4, 3, numbered({4})), three = state_of(3, 3);
   four.feature_level = three.feature_level = 2;
-  EXPECT_THAT(StopCheck(four, numbered({1})).quorum_loss(), HasSubstr("writes"));
-  EXPECT_EQ(StopCheck(three, numbered({1})).quorum_loss(), "");
+  EXPECT_THAT(StopCheck(four, numbered({1})).check_quorum().reason(), HasSubstr("writes"));
+  EXPECT_EQ(StopCheck(three, numbered({1})).check_quorum().reason(), "");
 }
 
 TEST(StopCheck, CountsNoFullDriveAsWritable) {
   auto three = state_of(3, 3), four = state_of(4, 3);
   three.full = four.full = {DriveIndex{0}, DriveIndex{1}};
-  EXPECT_THAT(StopCheck(three, numbered({2})).quorum_loss(), HasSubstr("node 1 has a full drive"));
-  EXPECT_EQ(StopCheck(three, numbered({1})).quorum_loss(), "");
-  EXPECT_EQ(StopCheck(four, numbered({2})).quorum_loss(), "");
+  EXPECT_THAT(StopCheck(three, numbered({2})).check_quorum().reason(), HasSubstr("node 1 has a full drive"));
+  EXPECT_EQ(StopCheck(three, numbered({1})).check_quorum().reason(), "");
+  EXPECT_EQ(StopCheck(four, numbered({2})).check_quorum().reason(), "");
   for (const auto& drive : three.map.drives) three.full.insert(drive.index);
-  EXPECT_EQ(StopCheck(three, numbered({2})).quorum_loss(), "") << "writes fail already";
+  EXPECT_EQ(StopCheck(three, numbered({2})).check_quorum().reason(), "") << "writes fail already";
 }
 
 TEST(StopCheck, WaitsForNoRepairThatCannotHappen) {
@@ -80,10 +81,10 @@ TEST(StopCheck, WaitsForNoRepairThatCannotHappen) {
   const metadata::SetRecord set = state.map.sets.front();
   state.map.drives[set.members[0].value].out = true;
   const StopCheck check(state, numbered({1, 2, 3, 4, 5, 6}));
-  EXPECT_THAT(check.pending_repair(set.id, 0b10), HasSubstr("repair is rebuilding"));
-  EXPECT_EQ(check.pending_repair(set.id, 0b01), "") << "its drive is out";
-  EXPECT_EQ(check.pending_repair(set.id, 0b1110), "") << "it is lost";
-  EXPECT_EQ(check.read_loss(set.id, 0b1110), "");
+  EXPECT_THAT(check.check_repair(set.id, 0b10).reason(), HasSubstr("repair is rebuilding"));
+  EXPECT_EQ(check.check_repair(set.id, 0b01).reason(), "") << "its drive is out";
+  EXPECT_EQ(check.check_repair(set.id, 0b1110).reason(), "") << "it is lost";
+  EXPECT_EQ(check.check_reads(set.id, 0b1110).reason(), "");
 }
 
 TEST(StopCheck, RejectsExactlyTheStopsThatMakeAnExtentUnreadable) {
@@ -103,7 +104,7 @@ TEST(StopCheck, RejectsExactlyTheStopsThatMakeAnExtentUnreadable) {
         ++usable;
         usable_after += owner_of(state.map, set.members[shard]) != node ? 1 : 0;
       }
-      const bool is_rejected = !check.read_loss(set.id, missing).empty();
+      const bool is_rejected = !check.check_reads(set.id, missing).is_allowed();
       ASSERT_EQ(is_rejected, usable >= kShape.data && usable_after < kShape.data);
       rejected += is_rejected ? 1 : 0;
     }

@@ -77,11 +77,7 @@ class Preparation {
       : server_(server), fallback_(std::move(fallback)), arguments_(arguments) {}
 
   Result<> await_may_stop(std::uint64_t node, bool adds_nodes = false) const {
-    return repeat([&]() -> Result<> {
-      TRY_LET(const std::string why, why_needed(node, adds_nodes));
-      if (why.empty()) return Unit{};
-      return client_error(Errc::io_error, fmt::format("node {} cannot stop now: {}", node, why));
-    });
+    return repeat([&] { return check_may_stop(node, adds_nodes); });
   }
 
   /// If the cluster rejects one drain, those that this call began are cancelled.
@@ -120,20 +116,23 @@ class Preparation {
     return response.code() == Errc::drive_unreachable ? server_.at(fallback_).call(method, path, parameters) : response;
   }
 
-  Result<std::string> why_needed(std::uint64_t node, bool adds_nodes) const {
+  Result<> check_may_stop(std::uint64_t node, bool adds_nodes) const {
+    const auto deny = [node](const std::string& why) -> Result<> {
+      return client_error(Errc::io_error, fmt::format("node {} cannot stop now: {}", node, why));
+    };
     const auto verdict = ask("GET", fmt::format("nodes/{}/may-stop", node), {{"adds-nodes", adds_nodes ? "1" : "0"}});
-    if (verdict) return text_at(*verdict, "why");
+    if (verdict) return flag_in(*verdict, "may_stop") ? Result<>() : deny(text_at(*verdict, "why"));
     if (verdict.code() != Errc::invalid_request) return verdict.error();
     // Release 0.3.0 does not have that route, so all other nodes must be healthy.
     TRY_LET(const auto status, ask("GET", "status"));
     const auto own = find_row(status, "nodes", "node", node);
-    if (text_at(own, "state") == "lost") return std::string();
+    if (text_at(own, "state") == "lost") return Unit{};
     for (const auto& each : array_at(status, "nodes")) {
       if (text_at(each.as_object(), "state") != "lost") continue;
-      return fmt::format("node {} is unreachable", number_in(each.as_object(), "node"));
+      return deny(fmt::format("node {} is unreachable", number_in(each.as_object(), "node")));
     }
-    if (std::string why = text_at(status, "why_unknown"); !why.empty()) return why;
-    return std::string(number_in(status, "objects_below_full_redundancy") > 0 ? "some objects are degraded" : "");
+    if (const std::string why = text_at(status, "why_unknown"); !why.empty()) return deny(why);
+    return number_in(status, "objects_below_full_redundancy") > 0 ? deny("some objects are degraded") : Result<>();
   }
 
   template <class Attempt>

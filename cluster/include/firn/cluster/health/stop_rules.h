@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "firn/cluster/health/availability.h"
+#include "firn/cluster/health/stop_verdict.h"
 #include "firn/metadata/unreadable.h"
 
 /// When a node may stop, and when it holds a rollout: docs/decisions/0085. No I/O and no clock.
@@ -15,7 +16,7 @@ namespace firn::server {
 /// The latest heartbeat of each other node, or the error of the request for it.
 using Heartbeats = std::map<NodeId, Result<Hello>>;
 
-/// Judges the stop of each of some nodes by itself. Every method returns the reason against it, or an empty text.
+/// Judges the stop of each of some nodes by itself.
 ///
 /// A loss counts only if the stop causes it, and if the same layout would avoid it with all drives in.
 class StopCheck {
@@ -32,11 +33,11 @@ class StopCheck {
   StopCheck& operator=(const StopCheck&) = delete;
 
   /// Checks the majority of metadata voters and the write quorum, also without the full drives.
-  std::string quorum_loss() const;
+  StopVerdict check_quorum() const;
   /// Checks that an extent of this set, which lacks these shards, stays readable.
-  std::string read_loss(SetId set, erasure::ShardMask missing) const;
-  /// Names the drives on which repair can rebuild one of those shards now.
-  std::string pending_repair(SetId set, erasure::ShardMask missing) const;
+  StopVerdict check_reads(SetId set, erasure::ShardMask missing) const;
+  /// Checks that repair can rebuild none of those shards now.
+  StopVerdict check_repair(SetId set, erasure::ShardMask missing) const;
 
  private:
   struct Set {
