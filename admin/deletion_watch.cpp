@@ -89,7 +89,8 @@ boost::asio::awaitable<bool> has_outlived_copy(Cluster& cluster, const DriveBirt
   const auto heartbeats = co_await cluster.ask_all();
   const auto older = std::ranges::count_if(heartbeats, [&](const auto& peer) {
     const Result<Hello>& heartbeat = peer.second;
-    return heartbeat && heartbeat->serving && std::cmp_greater(heartbeat->uptime_seconds, (now_ms - copied_ms) / 1000);
+    return heartbeat && serves_clients(heartbeat->state) &&
+           std::cmp_greater(heartbeat->uptime_seconds, (now_ms - copied_ms) / 1000);
   });
   co_return 2 * older > std::ssize(heartbeats) + 1;
 }

@@ -14,6 +14,7 @@ firn_library(cluster
     membership/forming.cpp
     membership/hello.cpp
     membership/json_fields.h
+    membership/json_table.h
     membership/leadership.cpp
     membership/liveness.cpp
     membership/numbering.cpp
@@ -49,6 +50,7 @@ firn_library(cluster
     include/firn/cluster/membership/leadership.h
     include/firn/cluster/membership/liveness.h
     include/firn/cluster/membership/node_report.h
+    include/firn/cluster/membership/node_state.h
     include/firn/cluster/membership/numbering.h
     include/firn/cluster/membership/release_gate.h
     include/firn/cluster/membership/roster.h

@@ -10,7 +10,7 @@ namespace firn::server {
 NodeSet nodes_down(const std::map<NodeId, Result<Hello>>& heartbeats) {
   NodeSet down;
   for (const auto& [node, hello] : heartbeats) {
-    if (!hello || !hello->serving || hello->closing || hello->leaving) down.insert(node);
+    if (!hello || !serves_clients(hello->state) || is_stopping(hello->state)) down.insert(node);
   }
   return down;
 }

@@ -17,9 +17,7 @@ namespace {
 /// With fewer members, each one is needed for a majority.
 constexpr std::size_t kSpareVoterMembersMin = 3;
 
-bool serves_on(const Result<Hello>& heartbeat) {
-  return heartbeat && heartbeat->serving && !heartbeat->waiting && !heartbeat->closing && !heartbeat->leaving;
-}
+bool serves_on(const Result<Hello>& heartbeat) { return heartbeat && heartbeat->state == NodeState::serving; }
 
 }  // namespace
 

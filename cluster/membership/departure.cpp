@@ -20,8 +20,8 @@ bool takes_extents(const metadata::MapRecord& map, NodeId node) {
 }
 
 bool another_stops(const std::vector<Hello>& hellos, NodeId node) {
-  return std::ranges::any_of(
-      hellos, [node](const Hello& hello) { return hello.node != node && (hello.closing || hello.leaving); });
+  return std::ranges::any_of(hellos,
+                             [node](const Hello& hello) { return hello.node != node && is_stopping(hello.state); });
 }
 
 /// Checks every node with a drive that is in. A node that does not respond may still be writing.

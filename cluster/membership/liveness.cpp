@@ -34,7 +34,7 @@ bool has_resized(const Hello& before, const Hello& now) {
 
 }  // namespace
 
-bool Liveness::stops(const Seen& seen) { return seen.last && (seen.last->leaving || seen.last->closing); }
+bool Liveness::stops(const Seen& seen) { return seen.last && is_stopping(seen.last->state); }
 
 void Liveness::know(const std::vector<NodeId>& nodes, Time now) {
   for (const NodeId node : nodes) nodes_.try_emplace(node, Seen{now, now, now, std::nullopt});
@@ -48,8 +48,8 @@ void Liveness::heard(Hello hello, Time now) {
     found->second.history = hello.history;
     found->second.history_at = now;
   }
-  if (!hello.serving) return;
-  const bool returns = !well(hello.node, now) || (stops(found->second) && !hello.leaving && !hello.closing);
+  if (!serves_clients(hello.state)) return;
+  const bool returns = !well(hello.node, now) || (stops(found->second) && !is_stopping(hello.state));
   if (returns) found->second.well_since = now;
   found->second.well_at = found->second.heard_at = now;
   std::map<NodeId, Time> unreached;
@@ -136,7 +136,7 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     const auto& last = found->second.last;
     const bool heard = well(node, now);
     if (heard && !last) continue;  // No heartbeat since this node became leader, but not timed out yet.
-    if (heard && last->leaving) {
+    if (heard && last->state == NodeState::leaving) {
       if (!drive.out && may_leave(node, now)) changes.out.push_back(drive.index);
       continue;
     }
@@ -146,10 +146,11 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     const std::uint64_t capacity = in ? noted_capacity(drive.capacity_bytes, said->capacity_bytes) : 0;
     const bool is_deferred = now < resizing_until_ && drive.capacity_bytes != 0;
     if (in && capacity != drive.capacity_bytes && !is_deferred) changes.capacities.emplace_back(drive.index, capacity);
-    if (in && drive.out && !last->closing && may_return(node, now)) changes.in.push_back(drive.index);
+    if (in && drive.out && last->state != NodeState::closing && may_return(node, now))
+      changes.in.push_back(drive.index);
     if (!in && !drive.out) changes.out.push_back(drive.index);
     if (!in || drive.out) continue;
-    const bool closing = last->closing && (drive.closing || may_close(node, now));
+    const bool closing = last->state == NodeState::closing && (drive.closing || may_close(node, now));
     if (closing && !drive.closing) changes.closing.push_back(drive.index);
     if (!closing && drive.closing) changes.reopening.push_back(drive.index);
   }

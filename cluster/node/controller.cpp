@@ -173,7 +173,7 @@ boost::asio::awaitable<void> Controller::depart() {
   const auto transferred = co_await node_.metadata_node.transfer_leadership(NodeId{});
   if (!transferred) log::warn("cannot transfer leadership before stopping: {}", transferred.error().detail);
   co_await await_writes();
-  parts_.peers.announce_leaving();
+  node_.state.enter(StopPhase::leaving);
   co_await await_drives_out();
 }
 

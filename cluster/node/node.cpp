@@ -270,14 +270,13 @@ Task<> Node::start_background(PendingDrives pending) {
 }
 
 void Node::await_turn(std::chrono::seconds limit) {
-  cluster_->stops().waits = true;
-  state_.begin_departure();
+  state_.enter(StopPhase::awaiting_turn);
   wait_on(runtime_.io(0), server::await_turn(*services_, limit));
 }
 
 void Node::leave() {
   if (!peers_ || !peers_->serving()) return;
-  state_.begin_departure();
+  state_.enter(StopPhase::closing);
   wait_on(runtime_.io(0), controller_->depart());
 }
 

@@ -48,11 +48,7 @@ void Peers::describe(Hello& heartbeat) const {
   auto* const store = store_.load();
   heartbeat.version = FIRN_VERSION;
   heartbeat.uptime_seconds = (std::chrono::steady_clock::now() - kProcessStart) / std::chrono::seconds(1);
-  heartbeat.serving = store != nullptr;
-  heartbeat.leaving = leaving_.load();
-  const bool departing = node_.state.departing();
-  heartbeat.waiting = departing && node_.cluster->stops().waits;
-  heartbeat.closing = departing && !heartbeat.waiting;
+  heartbeat.state = node_state(store != nullptr, node_.state.stop_phase());
   heartbeat.unsettled = node_.cluster->stops().unsettled;
   const auto now = std::chrono::steady_clock::now();
   heartbeat.busy = request_load().is_node_busy(now);

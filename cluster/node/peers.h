@@ -23,8 +23,6 @@ class Peers {
   /// From now on heartbeats report that this node serves clients, and the store's leases. Null ends that.
   void set_serving(objects::Store* store) { store_ = store; }
   bool serving() const { return store_.load() != nullptr; }
-  /// From now on heartbeats ask the leader to mark this node's drives out.
-  void announce_leaving() { leaving_ = true; }
 
   /// This node's heartbeat, then those of the peers that respond. On io thread 0.
   boost::asio::awaitable<std::vector<Hello>> heartbeats();
@@ -37,7 +35,6 @@ class Peers {
   const NodeServices& node_;
   const WatchedVolumes& volumes_;
   std::atomic<objects::Store*> store_{nullptr};
-  std::atomic<bool> leaving_{false};
 };
 
 }  // namespace firn::server

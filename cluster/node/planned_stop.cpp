@@ -94,7 +94,6 @@ Task<StopVerdict> ask_about(const NodeServices& node, const Heartbeats& heartbea
 ///
 /// `others_stayed` is the last time at which another node was seen to stay.
 Task<StopVerdict> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {
-  StopState& state = node.cluster->stops();
   while (true) {
     const Heartbeats heartbeats = co_await node.cluster->ask_all();
     if (!all_others_stop(heartbeats)) others_stayed = Steady::now();
@@ -103,13 +102,13 @@ Task<StopVerdict> claim_turn(const NodeServices& node, Steady::time_point deadli
       co_return StopVerdict::allow();
     }
     for (const auto& [peer, heartbeat] : heartbeats) {
-      if (heartbeat && (heartbeat->closing || heartbeat->leaving)) {
+      if (heartbeat && is_stopping(heartbeat->state)) {
         co_return StopVerdict::deny(fmt::format("node {} is stopping", peer.value));
       }
     }
     const StopQuestion question{.candidates = NodeSet{node.cluster->own()}, .deadline = deadline};
     CO_TRY_LET(StopVerdict verdict, co_await ask_about(node, heartbeats, question));
-    if (!verdict.is_allowed() || !state.waits.exchange(false)) co_return verdict;
+    if (!verdict.is_allowed() || node.state.enter(StopPhase::closing) == StopPhase::closing) co_return verdict;
   }
 }
 
@@ -151,7 +150,7 @@ boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::s
       led = begun;
       const Result<StopVerdict> verdict = co_await claim_turn(node, deadline, others_stayed);
       if (verdict && verdict->is_allowed()) break;
-      state.waits = true;
+      node.state.enter(StopPhase::awaiting_turn);
       if (verdict.code() != Errc::cancelled)
         state.why_waiting = verdict ? verdict->reason() : "the metadata cannot be read";
     } else if (begun > led + kTurnLeaderlessMax) {
@@ -170,7 +169,7 @@ boost::asio::awaitable<void> await_turn(const NodeServices& node, std::chrono::s
     const auto pause = kTurnPause + random_backoff(kTurnJitterMs) + (Steady::now() - begun);
     co_await async_sleep_until(std::min(deadline, Steady::now() + pause));
   }
-  state.waits = false;
+  node.state.enter(StopPhase::closing);
   state.why_waiting.clear();
 }
 

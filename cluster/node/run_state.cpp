@@ -17,6 +17,12 @@ boost::asio::awaitable<void> run_inside([[maybe_unused]] Gate::Pass pass, boost:
 RunState::RunState(Runtime& runtime, std::function<bool()> stop_requested)
     : runtime_(runtime), stop_requested_(std::move(stop_requested)), gate_(runtime.io(0).get_executor()) {}
 
+StopPhase RunState::enter(StopPhase phase) {
+  const StopPhase previous = stop_phase_.exchange(phase);
+  FIRN_ASSERT(phase != StopPhase::none && previous != StopPhase::leaving);
+  return previous;
+}
+
 void RunState::restart() {
   if (!restarting_.exchange(true)) kill(getpid(), kRestartSignal);
 }

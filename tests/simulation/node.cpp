@@ -296,14 +296,12 @@ boost::asio::awaitable<void> Node::settle_replacement(DriveIndex drive) {
 server::Hello Node::hello() const {
   server::Hello hello;
   hello.node = id_;
-  hello.serving = serving();
-  hello.closing = stopping_;
+  hello.state = server::node_state(serving(), stop_phase_);
   hello.unreached.assign(unreached_.begin(), unreached_.end());
   if (ground_.zones) hello.zone = std::to_string((id_.value + (start_ == kStartElsewhere ? 1 : 0)) % kZones);
-  hello.leaving = leaving_;
   hello.repairing_bytes_per_second = 0;
   if (volumes_) hello.writes_since = volumes_->oldest_write();
-  if (hello.serving) hello.first_open_lease = store_->first_open_lease();
+  if (serving()) hello.first_open_lease = store_->first_open_lease();
   for (const auto& place : ground_.drives) {
     if (place.owner != id_) continue;
     const bool well = place.drive->is_open() && !place.drive->fenced() && !owing_.contains(place.drive->index());
@@ -386,7 +384,7 @@ boost::asio::awaitable<void> Node::leave() {
     if (!alive() || departure.may_leave(keeper_->current(), hellos, std::chrono::steady_clock::now())) break;
     co_await sleep(kLookPause);
   }
-  leaving_ = true;
+  stop_phase_ = server::StopPhase::leaving;
   const auto end = std::chrono::steady_clock::now() + kOutPatience;
   const auto waits = [&] { return alive() && server::has_drives_in(keeper_->current(), id_); };
   while (waits() && std::chrono::steady_clock::now() < end) co_await sleep(kLookPause);

@@ -52,7 +52,9 @@ class Node {
   /// Opens its drives and serves when it returns.
   Task<> open(const std::function<metadata::MapRecord()>& first_map);
   /// Announces a planned stop.
-  void begin_to_leave() { stopping_ = true; }
+  void begin_to_leave() {
+    if (stop_phase_ == server::StopPhase::none) stop_phase_ = server::StopPhase::closing;
+  }
   /// Runs the steps before a planned stop, as far as possible.
   boost::asio::awaitable<void> leave();
   /// The node has no further effects. Call `bury` to wait for its pending work.
@@ -123,7 +125,7 @@ class Node {
   bool maintains_ = false;
   std::unique_ptr<objects::Repair> repair_;
   bool serving_ = false;
-  bool stopping_ = false, leaving_ = false;
+  server::StopPhase stop_phase_ = server::StopPhase::none;
   std::size_t under_way_ = 0;
 };
 

@@ -45,9 +45,9 @@ TEST(Quorum, OfMetadataCountsVotersOnly) {
 
 TEST(NodesDown, IncludeThoseThatStartOrStop) {
   std::map<NodeId, Result<Hello>> heartbeats;
-  heartbeats.emplace(NodeId{1}, Hello{.serving = true});
-  heartbeats.emplace(NodeId{2}, Hello{.serving = false});
-  heartbeats.emplace(NodeId{3}, Hello{.serving = true, .closing = true});
+  heartbeats.emplace(NodeId{1}, Hello{.state = NodeState::serving});
+  heartbeats.emplace(NodeId{2}, Hello{.state = NodeState::inactive});
+  heartbeats.emplace(NodeId{3}, Hello{.state = NodeState::closing});
   heartbeats.emplace(NodeId{4}, Errc::request_timeout);
   EXPECT_EQ(nodes_down(heartbeats), nodes({2, 3, 4}));
 }

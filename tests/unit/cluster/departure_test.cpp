@@ -31,7 +31,8 @@ metadata::MapRecord closed(const metadata::MapRecord& map, bool closing = true) 
 std::vector<Hello> all_say(std::uint64_t writes_since) {
   std::vector<Hello> hellos;
   for (std::uint32_t node = 1; node <= 4; ++node) {
-    hellos.push_back({.node = NodeId{node}, .closing = NodeId{node} == kOwn, .writes_since = writes_since});
+    const NodeState state = NodeId{node} == kOwn ? NodeState::closing : NodeState::serving;
+    hellos.push_back({.node = NodeId{node}, .state = state, .writes_since = writes_since});
   }
   return hellos;
 }
@@ -87,7 +88,7 @@ TEST(Departure, CountsFromTheLastTimeItsDrivesWereClosed) {
 TEST(Departure, WaitsForNothingWhenAnotherNodeStopsBeforeIt) {
   const auto map = map_of(4);
   auto hellos = all_say(0);
-  hellos[0].closing = true;
+  hellos[0].state = NodeState::closing;
   EXPECT_TRUE(Departure(kOwn, kStart).may_leave(map, hellos, kStart));
   EXPECT_FALSE(Departure(kOwn, kStart).may_leave(closed(map), hellos, kStart)) << "it came first";
 }

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "firn/base/json_reader.h"
 #include "firn/cluster/membership/release_gate.h"
 
 namespace firn::server {
@@ -241,7 +242,7 @@ TEST(Hello, ReadsBackWhatItSays) {
   hello.reads_since = {5, UINT64_MAX};
   hello.history = 1'800'000'000;
   hello.unix_ms = 1'800'000'000'123;
-  hello.serving = hello.leaving = true;
+  hello.state = NodeState::leaving;
   const auto read = decode_hello(encode(hello));
   ASSERT_TRUE(read) << read.error().detail;
   EXPECT_EQ(encode(*read), encode(hello));
@@ -284,7 +285,41 @@ TEST(Hello, OfAnOlderReleaseSaysNothingOfLeaving) {
   ASSERT_NE(text.find(field), std::string::npos);
   const auto read = decode_hello(text.erase(text.find(field), field.size()));
   ASSERT_TRUE(read) << read.error().detail;
-  EXPECT_FALSE(read->leaving);
+  EXPECT_FALSE(is_stopping(read->state));
+}
+
+TEST(Hello, SendsEachStateAsTheFlagsOfEarlierReleases) {
+  const std::pair<NodeState, std::string> states[]{
+      {NodeState::inactive, R"("serving":false,"leaving":false,"closing":false})"},
+      {NodeState::serving, R"("serving":true,"leaving":false,"closing":false})"},
+      {NodeState::awaiting_turn, R"("serving":true,"leaving":false,"closing":false,"waiting":true})"},
+      {NodeState::closing, R"("serving":true,"leaving":false,"closing":true})"},
+      {NodeState::leaving, R"("serving":true,"leaving":true,"closing":true})"},
+      {NodeState::exiting, R"("serving":false,"leaving":true,"closing":true})"}};
+  for (const auto& [state, flags] : states) {
+    const std::string text = encode(Hello{.state = state});
+    EXPECT_TRUE(text.ends_with(flags)) << text;
+    EXPECT_EQ(decode_hello(text).value().state, state) << text;
+  }
+}
+
+TEST(Hello, KeepsEveryFieldOfRelease040) {
+  const std::string drive = R"({"index":1,"uuid":")" + to_string(uuid(4)) + R"(","well":true,"capacity_bytes":2,
+      "keeps_metadata":false,"full":true,"stalled":true,"slow":true})";
+  const std::string text = R"({"release":2,"node":3,"list_hash":4,"cluster":")" + to_string(uuid(5)) + R"(",
+      "begun":true,"drive_count":6,"drives_total":7,"shape":"4+2","yours":[8],"drives":[)" +
+                           drive + R"(],
+      "first_open_lease":9,"reads_since":[10],"serving":true,"leaving":true,"closing":true,"writes_since":11,
+      "unreached":[12],"host":"h","port":13,"zone":"z","retired":true,"moving_bytes_per_second":14,"root_digest":15,
+      "history":16,"unix_ms":17,"version":"0.4.0","uptime_seconds":18,"feature_level":4,"repairing_bytes_per_second":0,
+      "busy":true,"founds":true,"key_id":19,"unsettled":true,"closed_drives":[],"repairs_failing":20,
+      "metadata_groups":2,"other_open_leases":[21],"formatted":[)" +
+                           drive + R"(],"recovered":true,"conflicts":[22],
+      "wants_report":true,"directories":[],"problems":[],"formatted_for":")" +
+                           to_string(uuid(6)) + R"("})";
+  const auto read = decode_hello(text);
+  ASSERT_TRUE(read) << read.error().detail;
+  EXPECT_EQ(parse_json(encode(*read)), parse_json(text));
 }
 
 TEST(Hello, OfAnOlderReleaseSaysNothingOfTheTime) {

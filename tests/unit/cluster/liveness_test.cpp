@@ -31,7 +31,7 @@ metadata::MapRecord map_of(std::uint32_t nodes) {
 }
 
 Hello serving(std::uint32_t node) {
-  Hello hello{.node = NodeId{node}, .first_open_lease = LeaseId{10 + node}, .serving = true};
+  Hello hello{.node = NodeId{node}, .first_open_lease = LeaseId{10 + node}, .state = NodeState::serving};
   for (auto drive = static_cast<std::uint16_t>((node - 1) * kDrivesEach); drive < node * kDrivesEach; ++drive) {
     hello.drives.push_back({DriveIndex{drive}, uuid_of(drive), true});
   }
@@ -161,7 +161,7 @@ TEST(Liveness, KnowsTheFirstOpenLeaseOfEachMetadataGroup) {
 TEST(Liveness, PutsOutTheDrivesOfANodeThatLeavesThoughItServes) {
   auto liveness = all_heard(4);
   auto leaving = serving(3);
-  leaving.leaving = true;
+  leaving.state = NodeState::leaving;
   liveness.heard(leaving, kStart);
   auto map = map_of(4);
   EXPECT_THAT(liveness.changes(map, kStart).out, ElementsAre(DriveIndex{4}, DriveIndex{5}));
@@ -171,7 +171,7 @@ TEST(Liveness, PutsOutTheDrivesOfANodeThatLeavesThoughItServes) {
 
 Hello about_to_stop(std::uint32_t node) {
   auto hello = serving(node);
-  hello.closing = true;
+  hello.state = NodeState::closing;
   return hello;
 }
 
@@ -286,7 +286,7 @@ TEST(Liveness, LetsOneNodeLeaveAtATime) {
   auto liveness = all_heard(4);
   for (const std::uint32_t node : {2, 3}) {
     auto leaving = serving(node);
-    leaving.leaving = true;
+    leaving.state = NodeState::leaving;
     liveness.heard(leaving, kStart);
   }
   EXPECT_TRUE(liveness.changes(map_of(4), kStart).empty());
@@ -301,7 +301,7 @@ TEST(Liveness, PutsThemInAgainOnceTheNodeServes) {
   const auto later = kStart + 60s;
   for (const std::uint32_t node : {1, 2, 4}) liveness.heard(serving(node), later);
   auto starting = serving(3);
-  starting.serving = false;
+  starting.state = NodeState::inactive;
   liveness.heard(starting, later);
   EXPECT_TRUE(liveness.changes(map, later).empty()) << "it answers, but does not serve yet";
   liveness.heard(serving(3), later);
@@ -457,7 +457,7 @@ TEST(Liveness, HeedsTheHistoryOfANodeThatDoesNotServeUntilItIsGone) {
   auto liveness = none_heard(2);
   const auto later = kStart + Liveness::kReadersPatience;
   auto left_out = serving(2);
-  left_out.serving = false;
+  left_out.state = NodeState::inactive;
   liveness.heard(going_on(1), later);
   liveness.heard(left_out, later);
   EXPECT_EQ(liveness.reads_since(kFirst, later), 0U);

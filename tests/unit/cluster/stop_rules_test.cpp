@@ -130,8 +130,8 @@ std::vector<std::uint32_t> holders(const std::vector<Result<Hello>>& all) {
 }
 
 TEST(Rollout, IsHeldByAtMostHalfOfTheServingNodes) {
-  const Hello settled{.serving = true}, unsettled{.serving = true, .unsettled = true};
-  const Hello waiting{.serving = true, .waiting = true};
+  const Hello settled{.state = NodeState::serving}, unsettled{.state = NodeState::serving, .unsettled = true};
+  const Hello waiting{.state = NodeState::awaiting_turn};
   const Result<Hello> dead = Errc::request_timeout;
   EXPECT_THAT(holders({unsettled, settled, settled, settled}), ::testing::ElementsAre(1));
   EXPECT_THAT(holders({unsettled, unsettled, unsettled, unsettled}), ::testing::ElementsAre(3, 4));
@@ -141,14 +141,14 @@ TEST(Rollout, IsHeldByAtMostHalfOfTheServingNodes) {
 }
 
 TEST(Turns, AreNotTakenWhenNoNodeStays) {
-  const Hello waiting{.serving = true, .waiting = true}, closing{.serving = true, .closing = true};
+  const Hello waiting{.state = NodeState::awaiting_turn}, closing{.state = NodeState::closing};
   EXPECT_TRUE(all_others_stop(peers_of(1, {waiting, waiting, closing, Errc::request_timeout})));
-  EXPECT_FALSE(all_others_stop(peers_of(1, {waiting, waiting, closing, Hello{.serving = true}})));
+  EXPECT_FALSE(all_others_stop(peers_of(1, {waiting, waiting, closing, Hello{.state = NodeState::serving}})));
 }
 
 TEST(Turns, TravelInTheHeartbeat) {
-  const Hello read = decode_hello(encode(Hello{.waiting = true, .unsettled = true})).value();
-  EXPECT_TRUE(read.waiting && read.unsettled);
+  const Hello read = decode_hello(encode(Hello{.state = NodeState::awaiting_turn, .unsettled = true})).value();
+  EXPECT_TRUE(read.state == NodeState::awaiting_turn && read.unsettled);
   EXPECT_THAT(encode(Hello{}), ::testing::Not(::testing::AnyOf(HasSubstr("waiting"), HasSubstr("unsettled"))));
 }
 

@@ -10,6 +10,7 @@
 #include "firn/base/result.h"
 #include "firn/cluster/health/drive_condition.h"
 #include "firn/cluster/membership/node_report.h"
+#include "firn/cluster/membership/node_state.h"
 #include "firn/erasure/codec.h"
 #include "firn/metadata/typed.h"
 
@@ -46,9 +47,7 @@ struct Hello {
   LeaseId first_open_lease;                ///< The lowest under which it may still write; 0: it has none yet.
   std::vector<LeaseId> other_open_leases;  ///< The same of metadata groups 1 and up.
   std::vector<std::uint64_t> reads_since;  ///< Store::reads_since by group. Empty in older releases.
-  bool serving = false;                    ///< It serves S3 clients.
-  bool leaving = false;  ///< It is stopping, and waits for its drives to be marked out. Absent in older releases.
-  bool closing = false;  ///< It is about to stop: new extents must avoid its drives.
+  NodeState state = NodeState::inactive;
   std::uint64_t writes_since = 0;  ///< The map version at the start of its oldest write in flight.
   std::vector<NodeId> unreached;   ///< The nodes whose drives it cannot reach.
   std::string host;                ///< Its address, from its own node list.
@@ -73,8 +72,6 @@ struct Hello {
   bool recovered = false;             ///< The sender's map was restored or forced, and may lack drives.
   std::vector<DriveIndex> conflicts;  ///< The asker's `formatted` numbers that this map assigns to other nodes.
 
-  // For planned stops. Each is left out when it is false.
-  bool waiting = false;    ///< It was asked to stop, and remains a full member until its turn.
   bool unsettled = false;  ///< It has a reason to hold a rollout.
 
   /// The drives that new extents avoid. Only the leader sends this.
@@ -87,8 +84,7 @@ struct Hello {
 /// Leaves out what is only read from responses.
 Hello as_request(Hello hello, bool wants_report);
 
-/// Encodes all fields as JSON, except the multi-group fields if there is one metadata group. Decoding skips unknown
-/// fields, so that later releases can add some.
+/// JSON. Decoding skips unknown fields, so that later releases can add some.
 std::string encode(const Hello& hello);
 /// Errc::corrupt if malformed; unsupported_version if the releases differ by more than one.
 Result<Hello> decode_hello(std::string_view text);

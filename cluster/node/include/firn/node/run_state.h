@@ -7,6 +7,7 @@
 #include "firn/base/gate.h"
 #include "firn/base/ids.h"
 #include "firn/base/runtime.h"
+#include "firn/cluster/membership/node_state.h"
 
 namespace firn::server {
 
@@ -22,8 +23,10 @@ class RunState {
   RunState(Runtime& runtime, std::function<bool()> stop_requested);
 
   /// A planned stop of a cluster's node has begun. Clients are still served.
-  bool departing() const { return departing_.load(); }
-  void begin_departure() { departing_ = true; }
+  bool departing() const { return stop_phase() != StopPhase::none; }
+  StopPhase stop_phase() const { return stop_phase_.load(); }
+  /// Returns the previous phase. A stop cannot be cancelled, but a node may give its turn back until it is leaving.
+  StopPhase enter(StopPhase phase);
   /// Long-running work must end.
   bool closing() const { return closing_.load() || (stop_requested_ && stop_requested_()); }
   void begin_close() { closing_ = true; }
@@ -45,7 +48,7 @@ class RunState {
  private:
   Runtime& runtime_;
   const std::function<bool()> stop_requested_;
-  std::atomic<bool> departing_{false};
+  std::atomic<StopPhase> stop_phase_{StopPhase::none};
   std::atomic<bool> closing_{false};
   std::atomic<bool> restarting_{false};
   std::atomic<bool> keeps_orphans_{false};

@@ -9,8 +9,6 @@ namespace firn::server {
 ///
 /// Threads: the flags from any thread, and the reasons on io thread 0.
 struct StopState {
-  /// The node has not claimed its turn. Meaningful once it departs.
-  std::atomic<bool> waits = false;
   std::string why_waiting;
 
   std::atomic<bool> unsettled = true;
