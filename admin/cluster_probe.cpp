@@ -20,7 +20,7 @@ constexpr std::size_t kRepairQueueReadMax = 10'000;
 NodeSet unreachable_peers(const Node& node) {
   NodeSet down;
   if (node.cluster() == nullptr) return down;
-  for (const auto& peer : node.cluster()->peers()) {
+  for (const auto& peer : node.cluster()->shards().peers()) {
     if (!peer.reachable) down.insert(peer.node);
   }
   return down;
@@ -87,7 +87,7 @@ boost::asio::awaitable<ClusterHealth> evaluate(Node& node, ClusterProbe probe) {
   if (cluster == nullptr && probe.maintenance) health.healthy = false;  // No other node could take over.
   if (cluster == nullptr || !health.healthy || (!probe.maintenance && !probe.distributed)) co_return health;
 
-  const Heartbeats heartbeats = co_await cluster->ask_all();
+  const Heartbeats heartbeats = co_await cluster->heartbeats().ask_all();
   NodeSet silent = nodes_down(heartbeats);
   if (probe.distributed) {
     if (!silent.empty()) health.server_status = "peer-unreachable";

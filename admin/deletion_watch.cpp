@@ -86,7 +86,7 @@ bool are_mostly_copies(const DriveBirths& stored, const DriveBirths& found) {
 boost::asio::awaitable<bool> has_outlived_copy(Cluster& cluster, const DriveBirths& found, UnixMs now_ms) {
   const UnixMs copied_ms = std::ranges::min(found.drives | std::views::values) / 1'000'000;
   if (now_ms < copied_ms) co_return false;
-  const auto heartbeats = co_await cluster.ask_all();
+  const auto heartbeats = co_await cluster.heartbeats().ask_all();
   const auto older = std::ranges::count_if(heartbeats, [&](const auto& peer) {
     const Result<Hello>& heartbeat = peer.second;
     return heartbeat && serves_clients(heartbeat->state) &&

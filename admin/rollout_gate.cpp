@@ -66,7 +66,7 @@ boost::asio::awaitable<void> RolloutGate::review() {
   }
   if (was_settled_ && problems.empty()) co_return publish(StopVerdict::allow(), false);
 
-  const Heartbeats heartbeats = co_await node_.cluster()->ask_all(!problems.empty());
+  const Heartbeats heartbeats = co_await node_.cluster()->heartbeats().ask_all(!problems.empty());
   std::erase_if(problems, [&](const HealthProblem& problem) { return is_shared(problem, heartbeats); });
   const StopVerdict verdict = co_await judge(problems, heartbeats);
   publish(verdict, !verdict.is_allowed() && may_hold_rollout(node_.cluster()->own(), heartbeats));

@@ -31,8 +31,8 @@ constexpr std::chrono::milliseconds kUsagePausePerBucket{100};
 constexpr NodeId kNoNode{std::numeric_limits<decltype(NodeId::value)>::max()};
 
 StatusReading::Nodes nodes_of(const Cluster& cluster) {
-  const auto peers = cluster.peers();
-  StatusReading::Nodes nodes{.clocks_apart_seconds = cluster.clocks().apart().count()};
+  const auto peers = cluster.shards().peers();
+  StatusReading::Nodes nodes{.clocks_apart_seconds = cluster.heartbeats().clocks().apart().count()};
   for (const NodeId node : cluster.roster().nodes()) {
     const auto peer = std::ranges::find(peers, node, &volume::PeerStatus::node);
     const bool reached = node == cluster.own() || (peer != peers.end() && peer->reachable);

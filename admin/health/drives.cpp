@@ -22,7 +22,7 @@ NodeReport::Drive describe_own_drive(const NodeServices& services, const DrivePl
 }
 
 bool is_reachable(const Cluster& cluster, NodeId node) {
-  const auto peers = cluster.peers();
+  const auto peers = cluster.shards().peers();
   const auto peer = std::ranges::find(peers, node, &volume::PeerStatus::node);
   return node == cluster.own() || (peer != peers.end() && peer->reachable);
 }

@@ -74,7 +74,7 @@ void Monitor::poll() {
 
 boost::asio::awaitable<void> Monitor::ask_peers() {
   const Gate::Pass pass(gate_);
-  const auto heartbeats = co_await context_.node.cluster()->ask_all(true);
+  const auto heartbeats = co_await context_.node.cluster()->heartbeats().ask_all(true);
   peers_.update(heartbeats);
   ask_peers_at_ = Clock::now() + kRecheckPeriod;
 }
@@ -175,7 +175,7 @@ std::vector<Problem> Monitor::list(bool requested) {
   problems.insert(problems.end(), derived_.begin(), derived_.end());
   std::ranges::stable_sort(problems, is_listed_before);
   if (Cluster* const cluster = context_.node.cluster()) {
-    cluster->set_report({report_drives(context_.node), problems});
+    cluster->heartbeats().set_report({report_drives(context_.node), problems});
     peers_.merge_into(problems, cluster->own());
     std::ranges::stable_sort(problems, is_listed_before);
   }

@@ -78,7 +78,7 @@ std::string describe_period(std::chrono::milliseconds period) {
 }
 
 std::string describe_rotation(const Cluster& cluster, const kms::Status& status) {
-  if (const auto others = cluster.nodes_with_other_key(); !others.empty()) {
+  if (const auto others = cluster.heartbeats().nodes_with_other_key(); !others.empty()) {
     return fmt::format("Keep it: nodes {} and {} may have different keys.", cluster.own().value, others.front().value);
   }
   if (status.needs_accepted_key) return "Keep it: the stored secrets still need it.";

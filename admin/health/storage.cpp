@@ -76,7 +76,7 @@ void check_objects(const StatusMetrics::Counts& counts, Findings& findings) {
 }
 
 void check_peers(const Cluster& cluster, metadata::Node& metadata, Findings& findings) {
-  const auto peers = cluster.peers();
+  const auto peers = cluster.shards().peers();
   const auto nodes = cluster.roster().nodes();
   std::set<NodeId> unreachable;
   for (const NodeId node : nodes) {
@@ -101,7 +101,7 @@ void check_peers(const Cluster& cluster, metadata::Node& metadata, Findings& fin
 
 /// Each node reports only its own clock, so that one wrong clock is one problem.
 void check_clock(const Cluster& cluster, Findings& findings) {
-  const auto others = cluster.clocks().ahead();
+  const auto others = cluster.heartbeats().clocks().ahead();
   const auto differing = std::ranges::count_if(
       others, [](const auto& other) { return std::chrono::abs(other.second) > ClockComparison::kApartMax; });
   if (2 * differing <= std::ssize(others)) return;

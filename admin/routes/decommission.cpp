@@ -41,7 +41,7 @@ Task<boost::json::object> check_stop(const RouteRequest& request, const NodeServ
   if (node.cluster == nullptr) co_return denial("This is a standalone server.");
   const NodeId candidate{request.path.id};
   if (!node.cluster->roster().find(candidate)) co_return denial("There is no such node.");
-  const Heartbeats heartbeats = co_await node.cluster->ask_all();
+  const Heartbeats heartbeats = co_await node.cluster->heartbeats().ask_all();
   const bool adds_nodes = request.http.parameter("adds-nodes") == "1";
   CO_TRY_LET(const StopVerdict verdict, co_await judge_stop(node, heartbeats, candidate, adds_nodes));
   co_return boost::json::object{{"may_stop", verdict.is_allowed()}, {"why", verdict.reason()}};

@@ -95,7 +95,7 @@ Task<boost::json::object> resume_deletion(DeletionWatch& watch, const replicatio
   // The request also confirms the clock.
   const bool was_set_back = watch.brake().clock_agrees() && watch.brake().clock_gap().count() < 0;
   if (is_paused || was_set_back) CO_TRY(co_await watch.resume());
-  const bool clocks_agree = cluster == nullptr || cluster->clocks().apart() <= ClockComparison::kApartMax;
+  const bool clocks_agree = cluster == nullptr || cluster->heartbeats().clocks().apart() <= ClockComparison::kApartMax;
   CO_TRY_LET(auto times, co_await tables.check_system_times(clocks_agree));
   if (!clocks_agree) {
     for (const std::string& table : times.misdated) {

@@ -18,7 +18,7 @@ Result<> check_releases(const std::map<NodeId, Result<Hello>>& others) {
 
 Task<> raise_level(metadata::Node& metadata, Cluster* cluster) {
   if (cluster != nullptr) {
-    CO_TRY(check_releases(co_await cluster->ask_all()));
+    CO_TRY(check_releases(co_await cluster->heartbeats().ask_all()));
   }
   CO_TRY(co_await metadata.raise_level());
   co_return Unit{};

@@ -12,7 +12,7 @@ namespace firn::server {
 
 Task<boost::json::object> init_cluster(Cluster* cluster) {
   if (cluster == nullptr || cluster->map()) co_return boost::json::object{{"formed", true}};
-  cluster->allow_founding();
+  cluster->formation().allow_founding();
   co_return boost::json::object{{"formed", false}, {"waits_for", cluster->waits_for()}};
 }
 

@@ -20,9 +20,9 @@ void add_process(boost::json::value& node, const Hello& heartbeat) {
 
 boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata, const volume::ClusterMap& map,
                                 const std::map<NodeId, Result<Hello>>& heartbeats) {
-  const auto peers = cluster.peers();
+  const auto peers = cluster.shards().peers();
   const auto members = metadata.members();
-  const auto clocks = cluster.clocks().ahead();
+  const auto clocks = cluster.heartbeats().clocks().ahead();
   boost::json::array nodes;
   for (const NodeId id : cluster.roster().nodes()) {
     const auto address = cluster.roster().find(id);
@@ -47,7 +47,7 @@ boost::json::array nodes_status(const Cluster& cluster, metadata::Node& metadata
                                         {"leads", metadata.leader() == id},
                                         {"drives", drives},
                                         {"drives_in", in}});
-    if (id == cluster.own()) add_process(nodes.back(), cluster.hello(id));
+    if (id == cluster.own()) add_process(nodes.back(), cluster.heartbeats().hello(id));
     const auto heartbeat = heartbeats.find(id);
     if (heartbeat != heartbeats.end() && heartbeat->second) add_process(nodes.back(), *heartbeat->second);
     const auto clock = clocks.find(id);

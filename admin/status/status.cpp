@@ -47,7 +47,7 @@ Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
   std::optional<boost::json::object> growth;
   std::map<NodeId, Result<Hello>> heartbeats;
   if (node.cluster() != nullptr) {
-    heartbeats = co_await node.cluster()->ask_all(true);
+    heartbeats = co_await node.cluster()->heartbeats().ask_all(true);
     health.set_reports(heartbeats);
     growth = rebalance_status(node, heartbeats, drives);
     if (counted) co_await add_narrow_sets(services.metadata, services.keeper.current(), *growth);

@@ -40,6 +40,12 @@ std::map<NodeId, config::Config::Node> Roster::addresses() const {
   return nodes_;
 }
 
+std::vector<NodeId> Roster::others(NodeId own) const {
+  auto all = nodes();
+  std::erase(all, own);
+  return all;
+}
+
 std::size_t Roster::size() const {
   const std::lock_guard lock(mutex_);
   return nodes_.size();

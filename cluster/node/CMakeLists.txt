@@ -57,6 +57,9 @@ firn_library(node
     packing/pack_writer.h
     peers.cpp
     peers.h
+    peers/formation.cpp
+    peers/heartbeat_exchange.cpp
+    peers/shard_links.cpp
     planned_stop.cpp
     rebalance.cpp
     rebalance.h
@@ -93,6 +96,10 @@ firn_library(node
     include/firn/node/offline/restore.h
     include/firn/node/options.h
     include/firn/node/packing.h
+    include/firn/node/peers/cluster_options.h
+    include/firn/node/peers/formation.h
+    include/firn/node/peers/heartbeat_exchange.h
+    include/firn/node/peers/shard_links.h
     include/firn/node/planned_stop.h
     include/firn/node/resources/cgroup_limits.h
     include/firn/node/resources/open_files.h

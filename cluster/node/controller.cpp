@@ -54,7 +54,7 @@ Leadership::Parts Controller::leadership_parts() {
           .leads = [this] { return node_.metadata_node.is_leader(); },
           .closing = [this] { return node_.state.closing(); },
           .hellos = [this] { return parts_.peers.heartbeats(); },
-          .gone = [this] { return node_.cluster->gone_peers(); },
+          .gone = [this] { return node_.cluster->shards().gone_peers(); },
           .begin_maintenance = [this] { return begin_leading(); },
           .end_maintenance = [this] { return end_leading(); }};
 }
@@ -118,8 +118,8 @@ Task<> Controller::admit_joining_nodes() {
   Reconciler& reconciler = parts_.reconciler;
   const bool recovered = was_recovered(node_.keeper.current());
   // Own drives first: an added drive is distinguishable from a retired one only until others raise the highest index.
-  if (recovered) CO_TRY(co_await reconciler.readmit(cluster.hello(cluster.own())));
-  for (const auto& hello : cluster.newcomers()) {
+  if (recovered) CO_TRY(co_await reconciler.readmit(cluster.heartbeats().hello(cluster.own())));
+  for (const auto& hello : cluster.heartbeats().newcomers()) {
     if (recovered && !hello.formatted.empty()) {
       CO_TRY(co_await reconciler.readmit(hello));
       continue;

@@ -24,7 +24,7 @@ metadata::Node::Events NodeEvents::metadata_events() {
   events.failed = [this](const Error& why) {
     metadata_failed_ = true;
     log::error("metadata accepts no more writes: {} {}", to_string(why.code), why.detail);
-    if (cluster_) cluster_->metadata_failed(why.detail);
+    if (cluster_) cluster_->formation().set_obstacle(why.detail);
   };
   if (cluster_) {
     events.map_changed = [this](const metadata::MapRecord& map) { map_changed(map); };

@@ -88,7 +88,7 @@ Task<> record_replacements(const NodeServices& node, const Indexes& replaced) {
 
 Task<PendingDrives> start_cluster_map(const NodeServices& node) {
   const std::function<bool()> closing = [&node] { return node.state.closing(); };
-  CO_TRY(co_await node.cluster->await_map(node.metadata_node, closing));
+  CO_TRY(co_await node.cluster->formation().await_map(node.metadata_node, closing));
   // This node's copy is as old as its drives, which may have been replaced while they were unmounted.
   const auto read_map = [&node] { return node.metadata.cluster_map(); };
   CO_TRY_LET(const auto map, co_await until_led<metadata::MapRecord>(read_map, closing));

@@ -286,7 +286,7 @@ void Node::close() {
   if (store_) store_->stop();
   if (metadata_) metadata_->expect_stop();  // Otherwise background work would wait for a leader that is gone too.
   wait_on(runtime_.io(0), stop_background());
-  if (cluster_) wait_on(runtime_.io(0), cluster_->stop_sharing());
+  if (cluster_) wait_on(runtime_.io(0), cluster_->shards().stop());
   if (metadata_) metadata_->stop();
   if (cluster_) cluster_->stop();
   wait_on(runtime_.io(0), local_drives_.close_all());
@@ -311,7 +311,7 @@ bool Node::ready() const {
 }
 
 const Clock& Node::agreed_clock() const {
-  if (cluster_) return cluster_->clocks();
+  if (cluster_) return cluster_->heartbeats().clocks();
   return system_clock_source();
 }
 

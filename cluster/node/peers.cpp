@@ -19,11 +19,11 @@ const auto kProcessStart = std::chrono::steady_clock::now();
 Result<> Peers::share_drives() {
   Cluster& cluster = *node_.cluster;
   wait_on(node_.runtime.io(0), node_.local_drives.measure(node_.drives.local()));
-  cluster.on_hello([this](Hello& heartbeat) { describe(heartbeat); });
-  cluster.announce();
-  return cluster.share(node_.drives.local(),
-                       {.drive_opened = [this](const volume::RemoteDrive& drive) { connect(drive); },
-                        .peer_changed = [this](const volume::PeerStatus& peer) { peer_changed(peer); }});
+  cluster.heartbeats().on_hello([this](Hello& heartbeat) { describe(heartbeat); });
+  cluster.formation().announce();
+  return cluster.shards().start(cluster.formation().cluster(), node_.drives.local(),
+                                {.drive_opened = [this](const volume::RemoteDrive& drive) { connect(drive); },
+                                 .peer_changed = [this](const volume::PeerStatus& peer) { peer_changed(peer); }});
 }
 
 void Peers::connect(const volume::RemoteDrive& drive) {
@@ -59,7 +59,7 @@ void Peers::describe(Hello& heartbeat) const {
   }
   heartbeat.history = node_.metadata_node.history();
   heartbeat.writes_since = volumes_.oldest_write();
-  for (const auto& peer : node_.cluster->peers()) {
+  for (const auto& peer : node_.cluster->shards().peers()) {
     if (!peer.reachable) heartbeat.unreached.push_back(peer.node);
   }
   if (const auto* mover = node_.events.mover()) heartbeat.moving_bytes_per_second = mover->progress().bytes_per_second;
@@ -80,9 +80,9 @@ void Peers::describe(Hello& heartbeat) const {
 }
 
 boost::asio::awaitable<std::vector<Hello>> Peers::heartbeats() {
-  auto responses = co_await node_.cluster->ask_all();
+  auto responses = co_await node_.cluster->heartbeats().ask_all();
   std::vector<Hello> all;
-  all.push_back(node_.cluster->hello(node_.cluster->own()));
+  all.push_back(node_.cluster->heartbeats().hello(node_.cluster->own()));
   for (auto& [peer, response] : responses) {
     if (response && response->cluster == node_.local_drives.plan().cluster) all.push_back(*std::move(response));
   }

@@ -38,7 +38,7 @@ struct StopQuestion {
 };
 
 std::set<DriveIndex> reported_full_drives(const Cluster& cluster, Heartbeats heartbeats) {
-  heartbeats.emplace(cluster.own(), cluster.hello(cluster.own()));
+  heartbeats.emplace(cluster.own(), cluster.heartbeats().hello(cluster.own()));
   std::set<DriveIndex> full;
   for (const auto& [node, heartbeat] : heartbeats) {
     if (!heartbeat) continue;
@@ -95,7 +95,7 @@ Task<StopVerdict> ask_about(const NodeServices& node, const Heartbeats& heartbea
 /// `others_stayed` is the last time at which another node was seen to stay.
 Task<StopVerdict> claim_turn(const NodeServices& node, Steady::time_point deadline, Steady::time_point& others_stayed) {
   while (true) {
-    const Heartbeats heartbeats = co_await node.cluster->ask_all();
+    const Heartbeats heartbeats = co_await node.cluster->heartbeats().ask_all();
     if (!all_others_stop(heartbeats)) others_stayed = Steady::now();
     if (Steady::now() > others_stayed + kWholeStopWait) {
       log::info("stopping at once: no other node stays");

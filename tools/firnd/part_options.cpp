@@ -28,19 +28,19 @@ gateway::Server::Options gateway_options(const config::Config& config, const Ope
           .cors_origins = config.cors_origins};
 }
 
-std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files,
-                                                const ResourcePlan& resources) {
+std::optional<ClusterOptions> cluster_options(const config::Config& config, const OpenFiles& files,
+                                              const ResourcePlan& resources) {
   if (!config.cluster) return std::nullopt;
-  return Cluster::Options{.cluster = *config.cluster,
-                          .listen_host = config.listen_host,
-                          .drive_count = static_cast<std::uint16_t>(config.drives.size()),
-                          .erasure = config.erasure,
-                          .initial_erasure = config.initial_erasure,
-                          .zone = config.zone,
-                          .root_digest = root_digest(*config.root, config.cluster->key),
-                          .shard_connections_max = files.peers,
-                          .shard_request_bytes_max = resources.peer_request_bytes,
-                          .shard_response_bytes_max = resources.peer_response_bytes};
+  return ClusterOptions{.cluster = *config.cluster,
+                        .listen_host = config.listen_host,
+                        .drive_count = static_cast<std::uint16_t>(config.drives.size()),
+                        .erasure = config.erasure,
+                        .initial_erasure = config.initial_erasure,
+                        .zone = config.zone,
+                        .root_digest = root_digest(*config.root, config.cluster->key),
+                        .shard_connections_max = files.peers,
+                        .shard_request_bytes_max = resources.peer_request_bytes,
+                        .shard_response_bytes_max = resources.peer_response_bytes};
 }
 
 iceberg::SchedulerOptions scheduler_options(const config::Config& config, const ResourcePlan& resources,

@@ -14,8 +14,8 @@ namespace firn::server {
 
 volume::DiskOptions disk_options(const config::Config& config, const ResourcePlan& resources);
 gateway::Server::Options gateway_options(const config::Config& config, const OpenFiles& files);
-std::optional<Cluster::Options> cluster_options(const config::Config& config, const OpenFiles& files,
-                                                const ResourcePlan& resources);
+std::optional<ClusterOptions> cluster_options(const config::Config& config, const OpenFiles& files,
+                                              const ResourcePlan& resources);
 iceberg::SchedulerOptions scheduler_options(const config::Config& config, const ResourcePlan& resources,
                                             const jobs::Brake& brake, tiers::Mover& mover);
 

@@ -86,7 +86,7 @@ Result<> SecurityServices::open_keys() {
                        .previous_cluster_key = given.previous_cluster_key};
   if (const Cluster* const cluster = node_.cluster()) {
     options.accepted_cluster_key = config_.cluster->accepted_key;
-    options.all_have_cluster_key = [cluster] { return cluster->nodes_with_other_key().empty(); };
+    options.all_have_cluster_key = [cluster] { return cluster->heartbeats().nodes_with_other_key().empty(); };
   }
   TRY_LET(options.vault.ca_pem, read_certificates(given.vault_ca_path, "--vault-ca"));
   metadata::Client& metadata = node_.services().metadata;

@@ -70,7 +70,7 @@ constexpr std::chrono::seconds kHandBackGrace{2}, kLastCommitGrace{5};
 /// Whether at least half of the known clocks, including this node's, agree with it as closely as signatures require.
 bool clock_is_right(const Cluster* cluster) {
   if (cluster == nullptr) return true;
-  const auto others = cluster->clocks().ahead();
+  const auto others = cluster->heartbeats().clocks().ahead();
   const auto differing = std::ranges::count_if(
       others, [](const auto& other) { return std::chrono::abs(other.second) > std::chrono::minutes(15); });
   return 2 * differing <= std::ssize(others) + 1;

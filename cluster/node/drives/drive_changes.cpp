@@ -175,7 +175,7 @@ Task<> DriveChanges::open(DrivePlan::Place place) {
   CO_TRY_LET(const Drives opened, co_await node_.local_drives.open_one(place));
   const auto drive = opened.begin()->second;
   node_.volumes.connect(place.index, drive);
-  if (node_.cluster) node_.cluster->serve(drive);
+  if (node_.cluster) node_.cluster->shards().serve(drive);
   if (!place.added) node_.metadata_node.drive_returned(place.index, drive->directory());
   CO_TRY(co_await sweep_recovered_records(node_.metadata, opened));
   co_return co_await admit(place.index, drive->identity().drive);
@@ -233,7 +233,7 @@ boost::asio::awaitable<void> DriveChanges::close(DriveIndex index) {
   const auto drive = node_.drives.find(index);
   if (!drive) co_return;
   node_.volumes.connect(index, nullptr);
-  if (node_.cluster) node_.cluster->withdraw(index);
+  if (node_.cluster) node_.cluster->shards().withdraw(index);
   node_.drives.remove(index);
   // A failed drive cannot be flushed, but it is released all the same.
   if (const auto stopped = co_await drive->stop(); !stopped) {

@@ -26,6 +26,7 @@ class Roster {
   Change learn(const metadata::MapRecord& map);
 
   std::vector<NodeId> nodes() const;
+  std::vector<NodeId> others(NodeId own) const;
   std::map<NodeId, config::Config::Node> addresses() const;
   std::size_t size() const;
   /// Nothing for a node that is not of the cluster.

@@ -41,7 +41,7 @@ struct NodeOptions {
   /// Segment files that each drive keeps open.
   std::size_t open_segments_max = volume::Drive::Options{}.open_segments_max;
   /// Unset for a single machine.
-  std::optional<Cluster::Options> cluster;
+  std::optional<ClusterOptions> cluster;
   /// As config::Config::literal_settings.
   bool literal_settings = false;
   /// True once the process was asked to stop. Ends a start that waits for other nodes.
