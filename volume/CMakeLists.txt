@@ -104,16 +104,33 @@ firn_library(volume
     disk/uring_loop.cpp
     disk/uring_loop.h
     server/call_counter.h
-    server/drive_append.cpp
+    server/drive/appender.cpp
+    server/drive/appender.h
+    server/drive/compactor.cpp
+    server/drive/compactor.h
+    server/drive/core.cpp
+    server/drive/core.h
+    server/drive/epochs.cpp
+    server/drive/epochs.h
+    server/drive/flusher.cpp
+    server/drive/flusher.h
+    server/drive/janitor.cpp
+    server/drive/janitor.h
+    server/drive/lanes.h
+    server/drive/reader.cpp
+    server/drive/reader.h
+    server/drive/record_index.cpp
+    server/drive/record_index.h
+    server/drive/remover.cpp
+    server/drive/remover.h
+    server/drive/scrubber.cpp
+    server/drive/scrubber.h
+    server/drive/segment_supply.cpp
+    server/drive/segment_supply.h
     server/drive_directory.cpp
-    server/drive_index.cpp
     server/drive_open.cpp
     server/drive_open.h
     server/drive_parts.h
-    server/drive_read.cpp
-    server/drive_rewrite.cpp
-    server/drive_scrub.cpp
-    server/drive_segments.cpp
     server/index_rebuild.cpp
     server/index_rebuild.h
     server/local_drive.cpp

@@ -6,7 +6,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "server/local_drive.h"
+#include "server/drive_parts.h"
+#include "shard/segment_scan.h"
 
 namespace firn::volume {
 

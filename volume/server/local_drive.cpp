@@ -1,9 +1,8 @@
 #include "server/local_drive.h"
 
 #include <algorithm>
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/bind_executor.hpp>
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
@@ -12,170 +11,193 @@ namespace firn::volume {
 namespace {
 
 constexpr std::chrono::seconds kFailedClosePatience{5};
+/// Between attempts while the drive has no space.
+constexpr std::chrono::seconds kSpacePause{1};
 
 }  // namespace
 
 LocalDrive::LocalDrive(DriveParts parts)
-    : calls_(std::move(parts.calls)),
-      disk_(std::move(parts.disk)),
-      directory_(std::move(parts.directory)),
-      identity_(parts.identity),
-      options_(std::move(parts.options)),
+    : core_(*this, parts),
       lock_(std::move(parts.lock)),
-      index_(std::move(parts.index)),
-      home_(parts.runtime.io(identity_.index.value % parts.runtime.io_threads())),
-      gate_(home_.get_executor()),
-      grace_timer_(home_),
-      scrub_timer_(home_),
-      space_timer_(home_),
-      allocator_(disk_, {.directory = directory_,
-                         .segment_bytes = identity_.segment_bytes,
-                         .reserve_bytes = options_.reserve_bytes,
-                         .device = parts.device}),
-      segments_(std::move(parts.segments)),
-      epochs_(std::move(parts.epochs)),
-      birth_(parts.birth),
-      index_flushed_at_(std::chrono::steady_clock::now()),
-      stats_(parts.stats) {
-  rewriting_.may_take_the_spare = true;
-  closing_ = std::move(parts.open_segments);
-  if (!closing_.empty()) {
-    clients_.current = std::move(closing_.back());
-    closing_.pop_back();
-  }
-  for (std::uint32_t i = 0; i < segments_.size(); ++i) {
-    SegmentTable::Segment& segment = segments_.at(SegmentId{i});
-    if (segment.row.state != SegmentState::sealed || segment.row.live_records != 0) continue;
-    // No reader from before the start is on its way. A process that dies again and again would never see the grace end.
-    segment.died = index_flushed_at_ - options_.recycle_grace;
-  }
-}
+      index_(core_, std::move(parts.index)),
+      lanes_(std::move(parts.open_segments)),
+      epochs_(core_, flusher_, std::move(parts.epochs)),
+      supply_(core_, index_, parts.birth) {}
 
 void LocalDrive::start() {
-  calls_->on_silence([self = weak_from_this()](const Error& why) {
+  core_.calls->on_silence([self = weak_from_this()](const Error& why) {
     if (const auto drive = self.lock()) drive->fence(why);
   });
-  const std::lock_guard lock(mutex_);
-  if (!clients_.current) prepare_in_background(clients_);
-  wake_janitor();
-  run_in_background(&LocalDrive::keep_reserve);
-  if (options_.scrub_period.count() > 0) run_in_background(&LocalDrive::keep_scrubbing);
+  const std::lock_guard lock(core_.mutex);
+  if (!lanes_.clients.current) appender_.prepare_in_background(lanes_.clients);
+  janitor_.wake();
+  core_.run_in_background([this] { return epochs_.keep_reserve(); });
+  if (core_.options.scrub_period.count() > 0) core_.run_in_background([this] { return scrubber_.keep_scrubbing(); });
 }
 
 bool LocalDrive::may_recover() const {
-  const std::lock_guard lock(mutex_);
-  return fence_reason_ && (fence_reason_->code == Errc::request_timeout || fence_reason_->code == Errc::corrupt);
+  const std::lock_guard lock(core_.mutex);
+  return core_.fence_reason &&
+         (core_.fence_reason->code == Errc::request_timeout || core_.fence_reason->code == Errc::corrupt);
 }
 
 /// Abandoned calls hold the lock until the drive responds.
 bool LocalDrive::may_be_reopened() const { return may_recover() && lock_.use_count() == 1; }
 
-void LocalDrive::fence(Error reason) {
-  const std::lock_guard lock(mutex_);
-  fence_locked(reason);
-}
-
-void LocalDrive::fence_locked(const Error& reason) {
-  if (fence_reason_) {
-    // The first report may not have had the real cause.
-    if (fence_reason_->code == Errc::drive_out && reason.code == Errc::request_timeout) fence_reason_ = reason;
-    return;
-  }
-  fence_reason_ = reason;
-  fenced_.store(true, std::memory_order_release);
-  room_.notify_all();
-  flushed_.notify_all();
-  log::error("{}: {} is fenced: {}", directory_, spelled(identity_.index), reason.detail);
-  if (!options_.on_fenced) return;
-  // Not under our mutex.
-  boost::asio::post(home_, [self = shared_from_this(), reason] { self->options_.on_fenced(self->index(), reason); });
-}
-
-bool LocalDrive::report_damage(const DamagedRecord& record, const Error& reason) {
-  log::warn("{}: damaged record: extent {} stripe {} shard {}: {}", directory_, to_string(record.key.extent),
-            record.key.stripe, record.key.shard, reason.detail);
+Task<> LocalDrive::sync() {
+  const DriveCore::Pass pass(core_);
+  const CallCounter::Call call(syncs_);
+  std::uint64_t target = 0;
   {
-    const std::lock_guard lock(mutex_);
-    ++stats_.damaged_records;
+    const std::lock_guard lock(core_.mutex);
+    if (core_.is_closed()) co_return core_.refusal();
+    target = flusher_.written();
   }
-  return !options_.on_damaged || options_.on_damaged(record);
+  co_return co_await flusher_.flush_to(target);
+}
+
+Task<> LocalDrive::probe() {
+  const DriveCore::Pass pass(core_);
+  const CallCounter::Call call(syncs_);
+  co_return co_await epochs_.probe();
+}
+
+Task<> LocalDrive::sync_index() {
+  const DriveCore::Pass pass(core_);
+  {
+    const std::lock_guard lock(core_.mutex);
+    if (core_.is_closed()) co_return core_.refusal();
+  }
+  co_return co_await index_.flush();
+}
+
+Task<DriveUsage> LocalDrive::usage() {
+  const DriveCore::Pass pass(core_);
+  if (core_.stopping) co_return error(Errc::drive_out, core_.directory + " is closed");
+  CO_TRY_LET(const std::uint64_t usable, co_await core_.allocator.usable_bytes());
+  const std::uint64_t segment_bytes = core_.identity.segment_bytes;
+  const std::lock_guard lock(core_.mutex);
+  const std::shared_ptr<OpenSegment>& newest =
+      lanes_.clients.current ? lanes_.clients.current : lanes_.clients.prepared;
+  const std::uint64_t unallocated = newest ? newest->unallocated_bytes() : 0;
+  const std::uint64_t reachable =
+      core_.segments.size() * segment_bytes - unallocated + usable / kGrowthStepBytesMin * kGrowthStepBytesMin;
+  DriveUsage usage;
+  // One segment is reserved for rewrites, and counts as neither capacity nor usage. The first segment is filled without
+  // that reserve.
+  usage.capacity_bytes =
+      reachable < segment_bytes ? reachable : std::max<std::uint64_t>(reachable / segment_bytes - 1, 1) * segment_bytes;
+  usage.allocated_bytes =
+      std::min(core_.segments.occupied_segments() * segment_bytes - unallocated, usage.capacity_bytes);
+  usage.live_bytes = core_.segments.live_bytes() + index_.pending_bytes();
+  co_return usage;
+}
+
+DriveStats LocalDrive::stats() const {
+  const std::lock_guard lock(core_.mutex);
+  DriveStats stats = core_.stats;
+  stats.highest_epoch = std::max(stats.highest_epoch, epochs_.highest());
+  stats.reads = reader_.reads();
+  stats.read_bytes = reader_.read_bytes();
+  return stats;
+}
+
+Task<> LocalDrive::recovery_noted() {
+  IndexBatch batch;
+  batch.remove_recovered();
+  CO_TRY(co_await tell_no_more(std::move(batch)));
+  const std::lock_guard lock(core_.mutex);
+  core_.stats.recovered_from.reset();
+  co_return Unit{};
+}
+
+Task<> LocalDrive::rebuild_noted() {
+  {
+    const std::lock_guard lock(core_.mutex);
+    core_.stats.rebuilt = false;  // A full drive reports it again at its next start.
+  }
+  IndexBatch batch;
+  batch.remove_rebuilt();
+  co_return co_await tell_no_more(std::move(batch));
+}
+
+/// Not flushed: after a crash the condition is merely reported twice.
+Task<> LocalDrive::tell_no_more(IndexBatch batch) {
+  const DriveCore::Pass pass(core_);
+  CO_TRY_LET(const AsyncTurn::Pass turn, co_await index_.take_turn());
+  {
+    const std::lock_guard lock(core_.mutex);
+    if (core_.is_closed()) co_return core_.refusal();
+  }
+  co_return co_await index_.write(std::move(batch));
+}
+
+void LocalDrive::found_no_space() {
+  core_.room.notify_all();  // Appends are rejected from now on.
+  if (std::exchange(awaiting_space_, true)) return;
+  log::warn("{}: {} is full: it rejects writes until space is freed", core_.directory, spelled(core_.identity.index));
+  core_.run_in_background([this] { return await_space(); });
+}
+
+/// Retries the writes that found no space until they succeed. Index changes retry too, but there may be none.
+Task<> LocalDrive::await_space() {
+  while (!core_.stopping) {
+    space_timer_.expires_after(kSpacePause);
+    co_await space_timer_.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
+    core_.report(co_await flusher_.settle());
+    core_.report(co_await epochs_.catch_up());
+    const std::lock_guard lock(core_.mutex);
+    if (!core_.fence_reason && (index_.is_full() || epochs_.is_owed())) continue;
+    awaiting_space_ = false;
+    if (!core_.fence_reason) log::info("{}: {} has space again", core_.directory, spelled(core_.identity.index));
+    janitor_.wake();
+    break;
+  }
+  co_return Unit{};
 }
 
 Task<> LocalDrive::stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    if (stopping_.exchange(true)) co_return Unit{};
-    room_.notify_all();
-  }
-  for (;;) {
-    std::unique_lock lock(mutex_);
-    if (operations_ == 0) break;
-    co_await stopped_.wait(lock);
-  }
+  const bool is_first = co_await core_.stop_calls();
+  if (!is_first) co_return Unit{};
   const auto caller = co_await boost::asio::this_coro::executor;
-  co_await boost::asio::post(boost::asio::bind_executor(home_, boost::asio::use_awaitable));
-  grace_timer_.cancel();
-  scrub_timer_.cancel();
+  co_await boost::asio::post(boost::asio::bind_executor(core_.home, boost::asio::use_awaitable));
+  janitor_.cancel_timer();
+  scrubber_.cancel_timer();
   space_timer_.cancel();
-  co_await gate_.close();
+  co_await core_.gate.close();
   co_await boost::asio::post(boost::asio::bind_executor(caller, boost::asio::use_awaitable));
   Result<> outcome;
-  if (!fenced()) outcome = co_await write_clean_end();
-  std::function<Result<>()> close = [index = std::move(index_), lock = std::move(lock_)]() mutable -> Result<> {
+  if (!core_.fenced()) outcome = co_await write_clean_end();
+  std::function<Result<>()> close = [index = index_.release(), lock = std::move(lock_)]() mutable -> Result<> {
     index.reset();
     lock.reset();
     return {};
   };
   // A failed drive may hang, and must not delay the stop. It stays locked until it responds.
-  const Result<> closed = co_await calls_->run(std::move(close), fenced() ? kFailedClosePatience : kDrivePatience);
+  const Result<> closed =
+      co_await core_.calls->run(std::move(close), core_.fenced() ? kFailedClosePatience : kDrivePatience);
   co_return closed ? outcome : closed;
 }
 
 Task<> LocalDrive::write_clean_end() {
-  CO_TRY(co_await flush_now());
+  CO_TRY(co_await flusher_.flush_now());
   // A clean drive is not scanned at its next start: nothing may be missing in the index.
-  CO_TRY(co_await settle());
-  CO_TRY_LET(const AsyncTurn::Pass turn, co_await take_index_turn());
+  CO_TRY(co_await flusher_.settle());
+  CO_TRY_LET(const AsyncTurn::Pass turn, co_await index_.take_turn());
   IndexBatch batch;
   {
-    const std::lock_guard lock(mutex_);
-    const auto put = [this, &batch](const std::shared_ptr<OpenSegment>& segment) {
-      if (!segment || segment->records() == 0) return;
-      SegmentRow& row = segments_.at(segment->id()).row;
+    const std::lock_guard lock(core_.mutex);
+    lanes_.for_each_segment([this, &batch](const std::shared_ptr<OpenSegment>& segment) {
+      if (segment->records() == 0) return;
+      SegmentRow& row = core_.segments.at(segment->id()).row;
       row.mark_bytes = segment->mark_bytes();
       batch.put(segment->id(), row);
-    };
-    put(clients_.current);
-    put(rewriting_.current);
-    for (const auto& segment : closing_) put(segment);
+    });
   }
-  CO_TRY(co_await write_index(std::move(batch)));
-  CO_TRY(co_await flush_index());
-  co_return co_await disk_->replace_small(directory_ + "/" + kCleanFile,
-                                          make_clean_file(identity_.drive, DriveEnd::clean));
-}
-
-void LocalDrive::operation_ended() {
-  if (operations_.fetch_sub(1) != 1 || !stopping_) return;
-  const std::lock_guard lock(mutex_);
-  stopped_.notify_all();
-}
-
-void LocalDrive::run_in_background(Task<> (LocalDrive::*work)()) {
-  boost::asio::post(home_, [self = shared_from_this(), work] {
-    // A closed gate means that the drive is stopping, which also notifies any waiters.
-    if (!self->gate_.enter()) return;
-    boost::asio::co_spawn(self->home_, background(self, Gate::Pass(self->gate_), work), boost::asio::detached);
-  });
-}
-
-boost::asio::awaitable<void> LocalDrive::background(std::shared_ptr<LocalDrive> drive, Gate::Pass /*pass*/,
-                                                    Task<> (LocalDrive::*work)()) {
-  drive->report(co_await (drive.get()->*work)());
-}
-
-void LocalDrive::report(const Result<>& outcome) const {
-  if (!outcome) log::debug("{}: {}", directory_, outcome.error().detail);
+  CO_TRY(co_await index_.write(std::move(batch)));
+  CO_TRY(co_await index_.flush());
+  co_return co_await core_.disk->replace_small(core_.directory + "/" + kCleanFile,
+                                               make_clean_file(core_.identity.drive, DriveEnd::clean));
 }
 
 }  // namespace firn::volume

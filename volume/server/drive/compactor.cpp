@@ -1,11 +1,12 @@
-// LocalDrive: moves live records out of segments that are mostly dead, so that they can be recycled.
+#include "server/drive/compactor.h"
 
 #include <algorithm>
-#include <cstring>
+#include <unordered_set>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
-#include "server/local_drive.h"
 #include "server/pace.h"
+#include "shard/segment_scan.h"
 
 namespace firn::volume {
 namespace {
@@ -25,41 +26,52 @@ constexpr std::chrono::seconds kRestWhenFull{1};
 
 }  // namespace
 
-Task<std::optional<SegmentId>> LocalDrive::pick_for_rewriting() {
-  CO_TRY_LET(const std::uint64_t usable, co_await allocator_.usable_bytes());
-  const std::uint64_t creatable = usable / identity_.segment_bytes;
-  const std::lock_guard lock(mutex_);
-  if (fence_reason_ || stopping_) co_return std::optional<SegmentId>{};
-  const std::uint64_t takable = creatable + segments_.free_segments();
-  const bool is_short = takable <= std::max(kShortSegmentsMin, (segments_.size() + creatable) / kShortShare);
+void SegmentCompactor::start() {
+  if (running_ || core_.is_closed()) return;
+  if (std::chrono::steady_clock::now() < rests_until_) return;
+  running_ = true;
+  core_.run_in_background([this] { return rewrite(); });
+}
+
+Task<std::optional<SegmentId>> SegmentCompactor::pick_for_rewriting() {
+  CO_TRY_LET(const std::uint64_t usable, co_await core_.allocator.usable_bytes());
+  const std::uint64_t creatable = usable / core_.identity.segment_bytes;
+  const std::lock_guard lock(core_.mutex);
+  if (core_.is_closed()) co_return std::optional<SegmentId>{};
+  const std::uint64_t takable = creatable + core_.segments.free_segments();
+  const bool is_short = takable <= std::max(kShortSegmentsMin, (core_.segments.size() + creatable) / kShortShare);
   const std::uint64_t percent = is_short ? kLivePercentMaxWhenShort : kLivePercentMax;
-  const auto picked = segments_.emptiest(identity_.segment_bytes / 100 * percent);
+  const auto picked = core_.segments.emptiest(core_.identity.segment_bytes / 100 * percent);
   if (!picked) co_return picked;
-  segments_.at(*picked).use = SegmentTable::Use::reclaimed;
-  segments_.at(*picked).damaged = true;  // Until it is emptied, or the damaged record is repaired or removed.
+  core_.segments.at(*picked).use = SegmentTable::Use::reclaimed;
+  core_.segments.at(*picked).damaged = true;  // Until it is emptied, or the damaged record is repaired or removed.
   co_return picked;
 }
 
-Task<> LocalDrive::rewrite() {
+Task<> SegmentCompactor::rewrite() {
   for (;;) {
     auto picked = co_await pick_for_rewriting();
     if (!picked || !*picked) break;
     const SegmentId id = **picked;
-    const std::uint64_t recycled = stats().segments_recycled;
+    std::uint64_t recycled = 0;
+    {
+      const std::lock_guard lock(core_.mutex);
+      recycled = core_.stats.segments_recycled;
+    }
     auto emptied = co_await empty_segment(id);
-    const std::lock_guard lock(mutex_);
-    SegmentTable::Segment& segment = segments_.at(id);
+    const std::lock_guard lock(core_.mutex);
+    SegmentTable::Segment& segment = core_.segments.at(id);
     segment.use = SegmentTable::Use::idle;
     const bool damage = is_damage(emptied.code());
     segment.damaged = segment.damaged && damage;
     if (emptied.code() == Errc::drive_full) {
-      if (stats_.segments_recycled != recycled) continue;  // There is room now.
-      rewrite_rests_until_ = std::chrono::steady_clock::now() + kRestWhenFull;
-      rewrite_running_ = false;
+      if (core_.stats.segments_recycled != recycled) continue;  // There is room now.
+      rests_until_ = std::chrono::steady_clock::now() + kRestWhenFull;
+      running_ = false;
       co_return Unit{};
     }
     if (!emptied) {
-      log::info("{}: cannot compact segment {}: {}", directory_, id.value, emptied.error().detail);
+      log::info("{}: cannot compact segment {}: {}", core_.directory, id.value, emptied.error().detail);
       if (!damage) break;  // Fenced or stopping: not this segment's fault.
       continue;
     }
@@ -67,19 +79,19 @@ Task<> LocalDrive::rewrite() {
     segment.row.live_bytes = 0;
     segment.row.live_records = 0;
     segment.died = std::chrono::steady_clock::now();
-    wake_janitor();
+    core_.owner.wake_janitor();
   }
-  const std::lock_guard lock(mutex_);
-  rewrite_running_ = false;
+  const std::lock_guard lock(core_.mutex);
+  running_ = false;
   co_return Unit{};
 }
 
-Task<> LocalDrive::empty_segment(SegmentId id) {
-  CO_TRY_LET(auto file, co_await segment_file(id));
+Task<> SegmentCompactor::empty_segment(SegmentId id) {
+  CO_TRY_LET(auto file, co_await core_.segment_file(id));
   SegmentIdentity identity;
   {
-    const std::lock_guard lock(mutex_);
-    identity = segment_identity(identity_, id, segments_.at(id).row);
+    const std::lock_guard lock(core_.mutex);
+    identity = segment_identity(core_.identity, id, core_.segments.at(id).row);
   }
   auto entries = co_await read_summary(file, identity);
   if (!entries && entries.code() != Errc::not_found && !is_damage(entries.code())) {
@@ -91,7 +103,7 @@ Task<> LocalDrive::empty_segment(SegmentId id) {
     entries = std::move(scanned.entries);
     if (scanned.unreadable) complete = error(Errc::io_error, "part of the segment is unreadable");
   }
-  Pace pace(options_.rewrite_bytes_per_second, stopping_);
+  Pace pace(core_.options.rewrite_bytes_per_second, core_.stopping);
   std::vector<Move> moves;
   Result<> outcome;
   for (const SummaryEntry& entry : *entries) {
@@ -111,10 +123,11 @@ Task<> LocalDrive::empty_segment(SegmentId id) {
   co_return outcome ? complete : outcome;
 }
 
-Task<std::optional<LocalDrive::Move>> LocalDrive::move_record(const SummaryEntry& entry, const SegmentIdentity& from,
-                                                              const std::shared_ptr<DiskFile>& file) {
-  if (stopping_ || fenced()) co_return error(Errc::cancelled, "the drive is closing");
-  auto live = co_await find(entry.key());
+Task<std::optional<SegmentCompactor::Move>> SegmentCompactor::move_record(const SummaryEntry& entry,
+                                                                          const SegmentIdentity& from,
+                                                                          const std::shared_ptr<DiskFile>& file) {
+  if (core_.stopping || core_.fenced()) co_return error(Errc::cancelled, "the drive is closing");
+  auto live = co_await index_.find(entry.key());
   if (!live && live.code() == Errc::not_found) co_return std::optional<Move>{};
   if (!live) co_return std::move(live).error();
   Move move{.key = entry.key(), .from = *live, .to = *live, .segment = nullptr, .ticket = 0};
@@ -123,12 +136,12 @@ Task<std::optional<LocalDrive::Move>> LocalDrive::move_record(const SummaryEntry
 
   auto read = co_await read_record(file, from, move.key, *live);
   if (!read) {
-    report_damage({.key = move.key, .set = live->set, .reason = read.error().code}, read.error());
+    core_.report_damage({.key = move.key, .set = live->set, .reason = read.error().code}, read.error());
     co_return std::move(read).error();
   }
   Buffer record = std::move(read).value();
   RecordHeader& header = *reinterpret_cast<RecordHeader*>(record.data());
-  CO_TRY_LET(Reserved reserved, co_await reserve(rewriting_, record.size(), nullptr));
+  CO_TRY_LET(Reserved reserved, co_await appender_.reserve(lanes_.rewriting, record.size(), nullptr));
   const SegmentIdentity& to = reserved.segment->identity();
   header.segment = to.segment.value;
   header.segment_incarnation = to.incarnation;
@@ -142,22 +155,31 @@ Task<std::optional<LocalDrive::Move>> LocalDrive::move_record(const SummaryEntry
   move.to.page = static_cast<std::uint32_t>(reserved.place.offset_bytes / kPageBytes);
   move.segment = reserved.segment;
   move.ticket = reserved.place.ticket;
-  const std::lock_guard lock(mutex_);
+  const std::lock_guard lock(core_.mutex);
   reserved.segment->written(reserved.place.ticket, written ? std::optional(summary_entry(header)) : std::nullopt);
-  room_.notify_all();
-  if (!written) co_return write_failed(rewriting_, reserved, written.error());
-  count_written(record.size());
-  stats_.rewritten_bytes += record.size();
+  core_.room.notify_all();
+  if (!written) co_return appender_.write_failed(lanes_.rewriting, reserved, written.error());
+  move.write = flusher_.count_written(record.size());
+  core_.stats.rewritten_bytes += record.size();
   co_return std::optional(std::move(move));
 }
 
-Task<> LocalDrive::finish_moves(std::vector<Move> moves) {
+Task<AsyncTurn::Pass> SegmentCompactor::take_turn_to_repoint(const std::vector<Move>& moves) {
+  {
+    const std::lock_guard lock(core_.mutex);
+    // The index must not name a copy that a power loss could take.
+    for (const Move& move : moves) CO_TRY(FIRN_INVARIANT(flusher_.is_durable(move.write)));
+  }
+  co_return co_await index_.take_turn();
+}
+
+Task<> SegmentCompactor::finish_moves(std::vector<Move> moves) {
   if (moves.empty()) co_return Unit{};
-  CO_TRY(co_await flush_now());
-  auto taken = co_await take_index_turn();
+  CO_TRY(co_await flusher_.flush_now());
+  auto taken = co_await take_turn_to_repoint(moves);
   if (!taken) {
     // The originals remain valid, and the copies will never be read.
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(core_.mutex);
     for (const Move& move : moves) move.segment->settled(move.ticket);
     co_return std::move(taken).error();
   }
@@ -166,7 +188,7 @@ Task<> LocalDrive::finish_moves(std::vector<Move> moves) {
   Result<> looked_up;
   for (std::size_t i = 0; i < moves.size(); ++i) {
     // Check whether the record was removed or replaced during the move. The index cannot change during this turn.
-    const auto found = co_await find(moves[i].key);
+    const auto found = co_await index_.find(moves[i].key);
     current[i] = found && found->same_place(moves[i].from);
     // After a failed lookup the index may still point to the old location, so the segment must not count as empty.
     if (!found && found.code() != Errc::not_found) looked_up = found.error();
@@ -174,26 +196,26 @@ Task<> LocalDrive::finish_moves(std::vector<Move> moves) {
   IndexBatch batch;
   {
     const auto now = std::chrono::steady_clock::now();
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(core_.mutex);
     std::unordered_set<SegmentId> touched;
     for (std::size_t i = 0; i < moves.size(); ++i) {
       const Move& move = moves[i];
       move.segment->settled(move.ticket);
       touched.insert(move.to.segment);
-      SegmentRow& row = segments_.at(move.to.segment).row;
+      SegmentRow& row = core_.segments.at(move.to.segment).row;
       row.mark_bytes = move.segment->mark_bytes();
       row.records = move.segment->records();
       if (!current[i]) continue;
       batch.put(move.key, move.to);
-      segments_.remove_live(move.from, now);
-      segments_.add_live(move.to);
+      core_.segments.remove_live(move.from, now);
+      core_.segments.add_live(move.to);
       touched.insert(move.from.segment);
     }
-    for (const SegmentId segment : touched) batch.put(segment, segments_.at(segment).row);
+    for (const SegmentId segment : touched) batch.put(segment, core_.segments.at(segment).row);
   }
-  CO_TRY(co_await write_index(std::move(batch)));
-  const std::lock_guard lock(mutex_);
-  if (!closing_.empty()) wake_janitor();
+  CO_TRY(co_await index_.write(std::move(batch)));
+  const std::lock_guard lock(core_.mutex);
+  if (!lanes_.closing.empty()) core_.owner.wake_janitor();
   co_return looked_up;
 }
 
