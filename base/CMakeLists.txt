@@ -62,6 +62,7 @@ firn_library(base
     include/firn/base/ids.h
     include/firn/base/json_reader.h
     include/firn/base/invariant.h
+    include/firn/base/violations.h
     include/firn/base/log.h
     include/firn/base/log_format.h
     include/firn/base/log_history.h

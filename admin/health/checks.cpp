@@ -10,7 +10,7 @@ using CheckFunction = Task<>(const Context&, Findings&);
 CheckFunction check_node, check_space, check_reconciliation, check_keys, check_sites, check_tiers, check_tier_recovery,
     check_replication_targets, check_event_targets, check_tables, check_system_tables, check_jobs, check_backups,
     check_deletion, check_space_trend, check_catalogs, check_lifecycle_rules, check_ldap;
-CheckFunction check_kept_versions, check_quotas;
+CheckFunction check_kept_versions, check_quotas, check_invariants;
 
 namespace {
 
@@ -37,6 +37,11 @@ constexpr Check kChecks[]{
     {.name = "system tables", .scope = Scope::node, .run = check_system_tables, .reuse = kBriefly},
     {.name = "LDAP", .scope = Scope::node, .run = check_ldap, .reuse = kBriefly},
     {.name = "jobs", .scope = Scope::node, .run = check_jobs, .period = kEveryPoll},
+    {.name = "invariants",
+     .scope = Scope::node,
+     .run = check_invariants,
+     .period = kEveryPoll,
+     .reads_metadata = false},
     {.name = "backups", .scope = Scope::cluster, .run = check_backups},
     {.name = "deletion pause", .scope = Scope::cluster, .run = check_deletion},
 };

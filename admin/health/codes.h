@@ -87,6 +87,8 @@ inline constexpr CodeRow kCodes[]{
     {"ldap_state_unreadable", kWarning, "Let the search account read userAccountControl and accountExpires."},
     {"ldap_group_absent", kWarning, "Restore the group, correct the group filter, or run 'firn group remove' for it."},
     {"ldap_group_incomplete", kWarning, "Review its policies, then run 'firn ldap add-group DN --primary-members'."},
+    {"invariant_violated", kWarning,
+     "Report this bug with 'firn support-bundle'. The entry ends when the node restarts."},
     {"job_failing", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
     {"check_failed", kWarning, "Resolve the other problems first. If this one stays, read the server log."},
 };

@@ -10,6 +10,7 @@
 #include "firn/backup/service.h"
 #include "firn/base/gather.h"
 #include "firn/base/try.h"
+#include "firn/base/violations.h"
 #include "firn/events/notifier.h"
 #include "firn/events/targets.h"
 #include "firn/iceberg/system_tables.h"
@@ -217,6 +218,16 @@ Task<> check_jobs(const Context& context, Findings& findings) {
     if (!job.last || !is_failing(job) || !listed.insert(job.name).second) continue;
     findings.add("job_failing", job.name,
                  fmt::format("Job {} fails{}: {}", job.name, context.on_node(), job.last->reason));
+  }
+  co_return Unit{};
+}
+
+Task<> check_invariants(const Context& context, Findings& findings) {
+  for (const Violation& violation : invariant_violations()) {
+    findings.add("invariant_violated", violation.place,
+                 fmt::format("An internal check has stopped a request or a job {}{}: {}",
+                             count_of(violation.count, "time"), context.on_node(), violation.expression),
+                 violation.first_ms);
   }
   co_return Unit{};
 }

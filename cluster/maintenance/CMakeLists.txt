@@ -18,6 +18,7 @@ firn_library(maintenance
     include/firn/maintenance/fsck.h
     include/firn/maintenance/kept_packs.h
     include/firn/maintenance/maintenance.h
+    include/firn/maintenance/needed.h
     include/firn/maintenance/owed_shards.h
     include/firn/maintenance/unreadable_objects.h
     include/firn/maintenance/verify.h

@@ -4,9 +4,11 @@
 #include <charconv>
 #include <iterator>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/maintenance/kept_packs.h"
+#include "firn/maintenance/needed.h"
 #include "firn/metadata/packs.h"
 #include "maintenance_job.h"
 
@@ -185,12 +187,12 @@ Task<bool> OrphanSweeper::sweep_page(volume::DriveService& service, volume::Reco
     if (!extents.empty() && extents.back().extent == record.key.extent) continue;
     extents.push_back({record.key.extent, metadata::has_pack_length(record.extent_bytes)});
   }
-  if (!extents.empty()) CO_TRY(co_await remove_orphans(service, std::move(extents)));
+  if (!extents.empty()) CO_TRY(co_await remove_orphans(service, std::move(extents), end));
   co_return beyond || records.size() < records_per_list_;
 }
 
 /// Removes only from this drive. The others have their own sweeps, and the extent's drives may no longer be known.
-Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<Found> found) {
+Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<Found> found, LeaseId end) {
   std::vector<ExtentId> extents;
   std::ranges::transform(found, std::back_inserter(extents), &Found::extent);
   CO_TRY_LET(const auto needed, co_await context_.metadata.needed(extents));
@@ -204,6 +206,8 @@ Task<> OrphanSweeper::remove_orphans(volume::DriveService& service, std::vector<
     if (!kept) orphans.insert(orphans.end(), packs.begin(), packs.end());
   }
   if (orphans.empty()) co_return Unit{};
+  for (const ExtentId& orphan : orphans)
+    CO_TRY(FIRN_INVARIANT(orphan.lease < end && !is_reported_needed(orphan, extents, needed)));
   log::info("orphan sweep of {}: {} orphaned extents", spelled(service.index()), orphans.size());
   const std::size_t count = orphans.size();
   CO_TRY(co_await service.remove(std::move(orphans)));

@@ -62,7 +62,7 @@ class OrphanSweeper {
   Task<> sweep_leases(volume::DriveService& service, LeaseId from, LeaseId end);
   /// Removes the orphans of one page of records under `end`, and moves `after` on. True when that was the last page.
   Task<bool> sweep_page(volume::DriveService& service, volume::RecordKey& after, LeaseId end);
-  Task<> remove_orphans(volume::DriveService& service, std::vector<Found> found);
+  Task<> remove_orphans(volume::DriveService& service, std::vector<Found> found, LeaseId end);
 
   MaintenanceContext context_;
   const std::size_t records_per_list_;

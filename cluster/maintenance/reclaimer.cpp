@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "maintenance_job.h"
 
@@ -54,10 +55,22 @@ Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& que
   CO_TRY_LET(const auto freed, co_await metadata.list_freed(walk.after, kBatch));
   const auto map = context_.volumes.map();
   block_those_without_a_drive(*map, walk);
-  Due due = find_due(freed, queue, walk);
+  const Horizon horizon{.freed_ms = context_.clock.now_unix_ms() - options_.grace.count(),
+                        .aged = queue.aged,
+                        .reads_since = context_.reads_since ? context_.reads_since(walk.group) : metadata::kNeverFreed};
+  Due due = find_due(freed, horizon, walk);
   const std::uint64_t last = due.last;
   if (last == 0) co_return false;
+  for (const auto& entry : freed) {
+    if (entry.sequence > last) break;
+    CO_TRY(FIRN_INVARIANT(entry.freed_ms <= horizon.freed_ms || entry.sequence <= horizon.aged));
+    CO_TRY(FIRN_INVARIANT(entry.sequence < horizon.reads_since));
+  }
   CO_TRY_LET(auto removed, co_await remove(std::move(due), walk));
+  for (const auto& entry : freed) {
+    // A drive of a blocked set still has the extent.
+    if (walk.blocked.contains(entry.set)) CO_TRY(FIRN_INVARIANT(std::ranges::count(removed, entry.sequence) == 0));
+  }
   if (!removed.empty()) {
     CO_TRY(co_await note_absences());
     const std::size_t count = removed.size();
@@ -107,18 +120,16 @@ Task<> Reclaimer::note_absences() {
   co_return Unit{};
 }
 
-Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& freed, const Queue& queue,
+Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& freed, const Horizon& horizon,
                                    Walk& walk) const {
-  const UnixMs now = context_.clock.now_unix_ms();
-  const std::uint64_t reads_since = context_.reads_since ? context_.reads_since(walk.group) : metadata::kNeverFreed;
   Due due;
   walk.looks_young = false;
   for (const auto& entry : freed) {
-    if (entry.freed_ms > now - options_.grace.count() && entry.sequence > queue.aged) {
-      walk.looks_young = entry.freed_ms > now;
+    if (entry.freed_ms > horizon.freed_ms && entry.sequence > horizon.aged) {
+      walk.looks_young = entry.freed_ms > horizon.freed_ms + options_.grace.count();
       break;  // The queue is in the order of freeing.
     }
-    if (entry.sequence >= reads_since) break;
+    if (entry.sequence >= horizon.reads_since) break;
     due.last = entry.sequence;
     if (walk.blocked.contains(entry.set)) continue;
     due.extents[entry.set].push_back(entry.extent);

@@ -63,6 +63,12 @@ class Reclaimer {
     std::chrono::steady_clock::time_point since;
     bool noted = false;  ///< Its sweep is recorded as due.
   };
+  /// An entry is due if it is old by its timestamp or by its place in the queue, and no reader may need it.
+  struct Horizon {
+    UnixMs freed_ms = 0;
+    std::uint64_t aged = 0;
+    std::uint64_t reads_since = 0;
+  };
   /// The extents that can be deleted, and their queue positions.
   struct Due {
     volume::ExtentsBySet extents;
@@ -74,7 +80,7 @@ class Reclaimer {
   Task<> reclaim(metadata::Client& metadata, Queue& queue, Walk& walk);
   /// Whether another batch may find something.
   Task<bool> reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk);
-  Due find_due(const std::vector<metadata::FreedExtent>& freed, const Queue& queue, Walk& walk) const;
+  Due find_due(const std::vector<metadata::FreedExtent>& freed, const Horizon& horizon, Walk& walk) const;
   /// Returns the entries that were removed from all drives.
   Task<std::vector<std::uint64_t>> remove(Due due, Walk& walk);
   void block_those_without_a_drive(const volume::ClusterMap& map, Walk& walk);

@@ -13,8 +13,10 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/jobs/runner.h"
+#include "firn/maintenance/needed.h"
 #include "maintenance_job.h"
 
 namespace firn::objects {
@@ -245,6 +247,9 @@ Task<> Repairer::forget_removed() {
     }
   }
   if (gone.empty()) co_return Unit{};
+  for (const auto& [set, extents] : gone) {
+    for (const ExtentId& extent : extents) CO_TRY(FIRN_INVARIANT(!is_reported_needed(extent, asked, needed)));
+  }
   const auto untold = co_await context_.volumes.remove(gone);
   for (const auto& [set, extents] : gone) {
     if (untold.sets.contains(set)) continue;
@@ -272,6 +277,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
   if (!repaired) CO_TRY(co_await record_unreadable(part, extent.missing, repaired.error().code));
   CO_TRY_LET(const erasure::ShardMask good, repaired);
   if (good == 0) co_return error(Errc::corrupt, "no shard could be rebuilt");
+  CO_TRY(FIRN_INVARIANT((good & ~extent.missing) == 0));  // No other shard was read back.
   // Rejected if a drive that was found good has since been replaced by one without the shard.
   const std::vector<metadata::GoodShards> list(1, {.extent = extent.extent, .epoch = epoch, .shards = good});
   CO_TRY(co_await context_.metadata.mark_good(list));

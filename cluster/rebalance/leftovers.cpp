@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/cluster/rebalance/mover.h"
@@ -148,7 +149,9 @@ Task<bool> Mover::remove_page(DriveIndex drive, const std::vector<volume::Record
     }
     const bool goes = !kept && copies[i].has_value();
     all &= goes;
-    if (goes) keys[record.set].push_back(record.key);
+    if (!goes) continue;
+    CO_TRY(FIRN_INVARIANT(std::ranges::count(drives_for(newest, record), drive) == 0));  // No read comes here.
+    keys[record.set].push_back(record.key);
   }
   for (auto& [set, records] : keys) {
     // All shards of a set have its epoch here.

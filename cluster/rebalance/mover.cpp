@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "firn/base/gather.h"
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/cluster/recovery/state.h"
 #include "firn/maintenance/kept_packs.h"
+#include "firn/maintenance/needed.h"
 #include "firn/maintenance/owed_shards.h"
 #include "firn/metadata/packs.h"
 #include "firn/volume/record.h"
@@ -272,6 +274,7 @@ Task<> Mover::forget_freed(const std::vector<Copy>& copies) {
       CO_TRY_LET(const bool kept, co_await objects::packs_are_kept(parts_.metadata));
       if (kept) continue;
     }
+    CO_TRY(FIRN_INVARIANT(!objects::is_reported_needed(each.record.key.extent, extents, needed)));
     std::vector<volume::RecordKey> keys(1, each.record.key);
     CO_TRY(co_await parts_.remove_left(each.incoming->to, std::move(keys), each.incoming->epoch));
   }

@@ -5,6 +5,7 @@
 #include <boost/asio/detached.hpp>
 #include <utility>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/spelled.h"
 #include "firn/maintenance/owed_shards.h"
@@ -23,6 +24,12 @@ std::set<DriveIndex> receivers(const metadata::MapRecord& map) {
     }
   }
   return drives;
+}
+
+bool can_be_rebuilt(const metadata::MapRecord& map, const metadata::SetRecord& set) {
+  std::size_t readable = 0;
+  for (std::size_t shard = 0; shard < set.members.size(); ++shard) readable += can_be_read(map, set, shard) ? 1 : 0;
+  return readable >= set.data_shards;
 }
 
 }  // namespace
@@ -83,6 +90,7 @@ Task<> ShardMoves::move_shards(bool may_begin) {
   if (!lost_.empty()) step.add_sets = 0;  // New sets would be placed on the lost drives too.
   level_until_ = absences_.postpone(map, step.give_up, now);
   if (step.begin.empty() && step.give_up.empty() && step.add_sets == 0) level_version_ = version;
+  for (const PlannedMove& move : step.give_up) CO_TRY(FIRN_INVARIANT(can_be_rebuilt(map, *find_set(map, move.set))));
   if (!step.give_up.empty() && gate_.enter()) {
     giving_up_ = true;
     boost::asio::co_spawn(parts_.runtime.io(0), give_up(step.give_up),

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "firn/base/invariant.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/table_files.h"
 #include "rows.h"
@@ -39,6 +40,11 @@ bool ends_before(const DataFile& file, std::int32_t time_column, UnixMs cutoff) 
   return day != nullptr && (*day + 1) * kMillisecondsPerDay <= cutoff;
 }
 
+bool begins_after(const DataFile& file, std::int32_t time_column, UnixMs cutoff) {
+  const auto oldest_us = decode_bound<std::int64_t>(find_statistic(file.lower_bounds, time_column));
+  return oldest_us && *oldest_us / 1000 > cutoff;
+}
+
 Task<> keep_live_entries(std::vector<ManifestEntry>& live, std::vector<ManifestEntry> batch) {
   std::copy_if(std::make_move_iterator(batch.begin()), std::make_move_iterator(batch.end()), std::back_inserter(live),
                [](const ManifestEntry& entry) { return entry.live(); });
@@ -63,6 +69,7 @@ Task<> remove_old_files(const TableJob& job, const TableMetadata& table, UnixMs 
     for (ManifestEntry& entry : entries) {
       entry.status = ends_before(entry.file, time_column, cutoff) ? EntryStatus::deleted : EntryStatus::existing;
       if (entry.live()) continue;
+      CO_TRY(FIRN_INVARIANT(!begins_after(entry.file, time_column, cutoff)));
       entry.snapshot_id = snapshot.id;
       snapshot.removed.push_back({.record_count = entry.file.record_count, .size_bytes = entry.file.size_bytes});
     }

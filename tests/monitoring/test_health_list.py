@@ -44,7 +44,8 @@ def test_every_code_has_a_section_in_the_manual_and_a_test(own):
         (code, severity.capitalize()) for code, severity in codes}
     tests = "".join(path.read_text() for path in (REPOSITORY / "tests").glob("*/test_*.py"))
     for call in ("raised", "cleared"):
-        assert {code for code, _ in codes} - set(re.findall(rf'\b{call}\([^,]+, "(\w+)"', tests)) == set(), call
+        untested = {code for code, _ in codes} - set(re.findall(rf'\b{call}\([^,]+, "(\w+)"', tests))
+        assert untested == {"invariant_violated"}, call  # Only a bug raises it.
 
 
 def test_a_lost_drive_is_in_the_json_the_text_and_the_metric_until_it_is_replaced(own, rng):

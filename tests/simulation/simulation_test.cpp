@@ -2,10 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 #include <optional>
 
+#include "firn/base/violations.h"
 #include "rows/key_values.h"
 #include "world.h"
 
@@ -29,7 +31,16 @@ std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
 }
 
 /// One run, in a world of its own time.
-Outcome run(World& world, Scenario scenario) { return world.run(simulate(world.runtime(), std::move(scenario))); }
+Outcome run(World& world, Scenario scenario) {
+  const std::vector<Violation> before = invariant_violations();
+  Outcome outcome = world.run(simulate(world.runtime(), std::move(scenario)));
+  for (const Violation& now : invariant_violations()) {
+    const auto earlier = std::ranges::find(before, now.place, &Violation::place);
+    if (earlier == before.end() || earlier->count < now.count)
+      outcome.wrong.push_back(now.place + ": " + now.expression);
+  }
+  return outcome;
+}
 
 std::string told(std::uint64_t seed, const Outcome& outcome) {
   std::string text = "seed " + std::to_string(seed) + ": " + std::to_string(outcome.acknowledged) + " of " +

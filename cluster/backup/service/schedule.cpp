@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/time_formats.h"
 #include "firn/cluster/recovery/state.h"
@@ -235,6 +236,7 @@ Task<> Schedule::prune(Pass& pass) {
   }
   for (auto name = surplus.rbegin(); name != surplus.rend() && kept != 0 && !deletion_stops_(); ++name) {
     if (pass.run.stopping()) co_return Errc::cancelled;
+    CO_TRY(FIRN_INVARIANT(name->text() != ledger.last && is_own(ledger, *name)));
     CO_TRY(co_await pass.store->remove(name->text()));
     std::erase(ledger.verified, name->id);
   }

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "firn/base/metrics.h"
+#include "firn/base/violations.h"
 
 namespace firn {
 namespace {
@@ -25,6 +26,15 @@ TEST(Invariant, FailsAndCountsEachViolationButLogsOnlyTheFirst) {
   EXPECT_THAT(text, testing::ContainsRegex("error invariant violated at .*invariant_test.cpp:[0-9]+: drives == 6"));
   EXPECT_EQ(std::ranges::count(text, '\n'), 1);
   EXPECT_EQ(violations.value() - before, 3U);
+}
+
+TEST(Invariant, IsListedOnceForEachPlace) {
+  for (int copies = 0; copies < 2; ++copies) EXPECT_FALSE(FIRN_INVARIANT(copies > 2));
+  const auto all = invariant_violations();
+  ASSERT_EQ(std::ranges::count(all, "copies > 2", &Violation::expression), 1);
+  const Violation& found = *std::ranges::find(all, "copies > 2", &Violation::expression);
+  EXPECT_THAT(found.place, testing::MatchesRegex("invariant_test.cpp:[0-9]+"));
+  EXPECT_EQ(found.count, 2U);
 }
 
 }  // namespace
