@@ -3,7 +3,7 @@
 import pytest
 
 from harness.firn import Firn
-from harness.health import raised
+from harness.health import cleared, raised
 from harness.server import find_binary
 from harness.table_admin import AdminError
 from tables.test_versioned_tables import VersionedTable
@@ -19,6 +19,8 @@ def test_only_a_move_at_level_5_is_counted_once(store):
     store.start(find_binary())
     node, other = store.servers[:2]
     Firn(node).json("deletion", "resume")  # Unpacked drives are a copy.
+    for each in store.servers:
+        cleared(each, "deletion_paused")  # Any node may run a table job.
     table = VersionedTable(node)
     empty = Firn(other).json("quota", "show", table.bucket)["used_bytes"]
 
