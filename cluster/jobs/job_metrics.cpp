@@ -37,10 +37,13 @@ void JobMetrics::count(const LastStep& step) {
   if (step.result == StepResult::failed) {
     failures_.add();
   } else if (step.result != StepResult::cancelled) {
-    note_success(step.finished_ms);
+    last_success_.set(step.finished_ms / 1'000);
   }
 }
 
-void JobMetrics::note_success(UnixMs time_ms) { last_success_.set(time_ms / 1'000); }
+void JobMetrics::count_skipped(UnixMs time_ms) {
+  runs_.add();
+  last_success_.set(time_ms / 1'000);
+}
 
 }  // namespace firn::jobs

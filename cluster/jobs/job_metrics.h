@@ -14,7 +14,8 @@ class JobMetrics {
   void set_active(bool active);
   void set_progress(Progress progress);
   void count(const LastStep& step);
-  void note_success(UnixMs time_ms);
+  /// A step that was skipped counts as a successful run, but has no duration.
+  void count_skipped(UnixMs time_ms);
 
  private:
   Counter& runs_;

@@ -121,7 +121,8 @@ boost::asio::awaitable<void> Worker::loop([[maybe_unused]] Gate::Pass pass) {
       // The step would have succeeded. Otherwise a later failure would seem to have lasted since the last real one.
       const UnixMs now_ms = context_.clock.now_unix_ms();
       status_.last_success_ms = now_ms;
-      metrics_.note_success(now_ms);
+      ++status_.runs;
+      metrics_.count_skipped(now_ms);
       status_.next_run_ms = now_ms + rest.count();
       co_await sleep(between_steps_, rest);
     }

@@ -8,7 +8,7 @@ POLLING_JOBS = ("events", "bucket-replication", "site-buckets", "site-retirement
 
 
 def steps(cluster):
-    names = tuple(f'firn_job_runs_total{{job_name="{job}"' for job in POLLING_JOBS)
+    names = tuple(f'firn_job_run_seconds_count{{job_name="{job}"' for job in POLLING_JOBS)
     return sum(value for node in cluster.nodes for name, value in node.metrics().items() if name.startswith(names))
 
 

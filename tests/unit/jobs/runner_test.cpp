@@ -142,6 +142,7 @@ TEST_F(Jobs, AQuietJobRunsAgainAfterAChangeAWakeOrItsTime) {
   clock.now_ms += 29'000;
   EXPECT_EQ(steps_after_some_intervals(), 3U);
   EXPECT_EQ(status().last_success_ms, clock.now_ms);
+  EXPECT_GT(status().runs, 3U);
   clock.now_ms += 1'000;
   EXPECT_EQ(steps_after_some_intervals(), 4U);
   clock.now_ms -= 3'600'000;
