@@ -272,6 +272,21 @@ TEST_F(Repairing, LeavesNothingOfAnExtentThatWasRemovedMeanwhile) {
   EXPECT_EQ(repairer.progress().repairs_failed, 0U);
 }
 
+TEST_F(Repairing, LeavesAnExtentInTheFreeQueueToItsReaders) {
+  const auto extent = put_short_of(0b10000, 1, 100'000);
+  cluster.drive(4).hang_appends();
+  start();
+  EXPECT_TRUE(eventually([&] { return repairer.progress().repairing && cluster.drive(0).reads() > 0; }));
+  metadata.free(extent, 0);
+  cluster.drive(4).release_appends();
+  EXPECT_TRUE(eventually([&] { return !repairer.progress().repairing; }));
+  // The next step considers the freed extent before it repairs this one.
+  const auto next = put_short_of(0b1, 2, 100'000);
+  repairer.poke();
+  EXPECT_TRUE(eventually([&] { return records(next.id) == 6; }));
+  EXPECT_EQ(records(extent.id), 6U);
+}
+
 TEST_F(Repairing, OwesAShardAgainWhereItsDriveWasReplacedBeforeTheRepairWasRecorded) {
   const auto extent = put(extent_id(1, 1), 100'000);
   cluster.drive(1).forget_all();
