@@ -231,11 +231,12 @@ def test_sites_verify_certificates(make_site, tmp_path):
     assert "certificate" in problem_of(east, west)
 
 
-def test_a_limited_replica_finishes_its_first_batches_before_it_has_received_many(make_site):
+@pytest.mark.parametrize("size", [100_000, 1_000_000])
+def test_a_limited_replica_finishes_its_first_objects_before_it_has_received_many(make_site, size):
     east, west = make_site("east"), make_site("west", flags=["--metrics-public"])
     east.s3.create_bucket(Bucket="data")
-    for number in range(200):
-        east.s3.put_object(Bucket="data", Key=f"{number:03}", Body=os.urandom(100_000))
+    for number in range(20_000_000 // size):
+        east.s3.put_object(Bucket="data", Key=f"{number:03}", Body=os.urandom(size))
     east.add(west, "--bandwidth", "512KiB")
     eventually(lambda: west.server.metrics().get("firn_site_replicated_bytes_total", 0) > 5 * MIB)
     assert west.server.metrics()["firn_site_received_bytes_total"] < 12 * MIB

@@ -145,9 +145,16 @@ asio::awaitable<void> transfer(std::shared_ptr<Pipeline> pipeline, std::shared_p
   pipeline->changed.notify();
 }
 
-asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost, std::int64_t bucket_cost_min = 0) {
+/// Transfers that share a bandwidth limit all end together, so a bucket's window holds only a few seconds of them.
+std::int64_t paced_cost(const Pipeline& pipeline, std::uint64_t bytes) {
+  constexpr std::uint64_t kSecondsInFlight = 4, kWindow = kTransferWindowBytes;
+  const std::uint64_t rate = pipeline.resources.services.peers.bytes_per_second();
+  return rate == 0 ? 0 : static_cast<std::int64_t>(std::min(bytes * kWindow / rate / kSecondsInFlight, kWindow));
+}
+
+asio::awaitable<Units> acquire_units(Pipeline& pipeline, std::int64_t cost, std::uint64_t link_bytes) {
   Units units;
-  units.first = co_await pipeline.window.acquire(std::max(cost, bucket_cost_min));
+  units.first = co_await pipeline.window.acquire(std::max(cost, paced_cost(pipeline, link_bytes)));
   units.second = co_await pipeline.resources.window.acquire(cost);
   co_return units;
 }
@@ -159,9 +166,10 @@ asio::awaitable<void> start_transfer(Pipeline& pipeline, const std::shared_ptr<S
     // It came with its page, so it need not wait for the backlogs of other buckets.
     units.second = co_await pipeline.resources.writes.acquire(1);
   } else if (comes_as_delta(*step->wanted)) {
-    units = co_await acquire_units(pipeline, kRequestCostBytes + static_cast<std::int64_t>(delta_memory_bytes(length)));
+    units = co_await acquire_units(pipeline, kRequestCostBytes + static_cast<std::int64_t>(delta_memory_bytes(length)),
+                                   length);
   } else {
-    units = co_await acquire_units(pipeline, transfer_cost(length));
+    units = co_await acquire_units(pipeline, transfer_cost(length), length);
   }
   if (pipeline.aborted() || step->failure || step->body.hole) co_return;
   ++step->transfers;
@@ -190,13 +198,6 @@ asio::awaitable<void> transfer_batch(std::shared_ptr<Pipeline> pipeline, Batch b
   pipeline->changed.notify();
 }
 
-/// Batches that share a bandwidth limit all end together, so a bucket's window holds only a few seconds of them.
-std::int64_t paced_cost(const Pipeline& pipeline, std::uint64_t bytes) {
-  constexpr std::uint64_t kSecondsInFlight = 4, kWindow = kTransferWindowBytes;
-  const std::uint64_t rate = pipeline.resources.services.peers.bytes_per_second();
-  return rate == 0 ? 0 : static_cast<std::int64_t>(std::min(bytes * kWindow / rate / kSecondsInFlight, kWindow));
-}
-
 /// Runs until Pipeline::unbatched is empty.
 asio::awaitable<void> start_batches(std::shared_ptr<Pipeline> pipeline) {
   auto& queue = pipeline->unbatched;
@@ -210,7 +211,7 @@ asio::awaitable<void> start_batches(std::shared_ptr<Pipeline> pipeline) {
       bytes += step->wanted->size_bytes;
       batch.push_back({step});
     }
-    Units units = co_await acquire_units(*pipeline, transfer_cost(bytes), paced_cost(*pipeline, bytes));
+    Units units = co_await acquire_units(*pipeline, transfer_cost(bytes), bytes);
     // Not before the wait: a step that finds the queue empty starts this coroutine again.
     queue.erase(queue.begin(), queue.begin() + std::ssize(batch));
     if (pipeline->aborted()) break;
@@ -334,7 +335,7 @@ class BodyFetcher {
     if (!wanted.fed.content_id.empty()) resources_.contents.put(content_key(wanted), wanted.name);
     if (!shared) co_return co_await start_transfers(pipeline_, step);
     if (shared->bucket == pipeline_.bucket()) co_return Unit{};
-    Units units = co_await acquire_units(pipeline_, transfer_cost(wanted.size_bytes));
+    Units units = co_await acquire_units(pipeline_, transfer_cost(wanted.size_bytes), 0);
     ++step->transfers;
     pipeline_.spawn(check_or_transfer(pipeline_.shared_from_this(), step, *shared, std::move(units)));
     co_return Unit{};
