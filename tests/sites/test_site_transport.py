@@ -231,15 +231,18 @@ def test_sites_verify_certificates(make_site, tmp_path):
     assert "certificate" in problem_of(east, west)
 
 
-@pytest.mark.parametrize("size", [100_000, 1_000_000])
+@pytest.mark.parametrize("size", [100_000, 300_000])
 def test_a_limited_replica_finishes_its_first_objects_before_it_has_received_many(make_site, size):
     east, west = make_site("east"), make_site("west", flags=["--metrics-public"])
+    east.add(west, "--bandwidth", "512KiB")
     east.s3.create_bucket(Bucket="data")
+    east.settle()
+    west.server.stop()
     for number in range(20_000_000 // size):
         east.s3.put_object(Bucket="data", Key=f"{number:03}", Body=os.urandom(size))
-    east.add(west, "--bandwidth", "512KiB")
-    eventually(lambda: west.server.metrics().get("firn_site_replicated_bytes_total", 0) > 5 * MIB)
-    assert west.server.metrics()["firn_site_received_bytes_total"] < 12 * MIB
+    west.server.start()
+    eventually(lambda: west.s3.list_objects_v2(Bucket="data")["KeyCount"] * size >= 2_000_000)
+    assert west.server.metrics()["firn_site_received_bytes_total"] < 10 * MIB
 
 
 def test_the_bandwidth_limit_bounds_the_bytes_that_a_site_pulls(make_site):
