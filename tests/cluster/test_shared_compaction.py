@@ -118,7 +118,8 @@ def test_a_drop_during_the_job_leaves_none_of_its_files(backlog, purge):
     table.rest.ok("DELETE", table_path(table.name), params={"purgeRequested": purge})
     for node in nodes:
         node.gate.open()
-    wait_for(lambda: all(node.metrics()["firn_table_jobs_running"] == 0 for node in nodes))
+    # After a purge, the job tries each of its missing files before it ends.
+    wait_for(lambda: all(node.metrics()["firn_table_jobs_running"] == 0 for node in nodes), 180)
     assert stored_paths(quick, table) - committed == set()
 
     TableAdmin(quick).undrop(table.full_name)
