@@ -20,7 +20,6 @@ LocalDrive::LocalDrive(DriveParts parts)
     : core_(*this, parts),
       lock_(std::move(parts.lock)),
       index_(core_, std::move(parts.index)),
-      lanes_(std::move(parts.open_segments)),
       epochs_(core_, flusher_, std::move(parts.epochs)),
       supply_(core_, index_, parts.birth) {}
 
@@ -29,7 +28,7 @@ void LocalDrive::start() {
     if (const auto drive = self.lock()) drive->fence(why);
   });
   const std::lock_guard lock(core_.mutex);
-  if (!lanes_.clients.current) appender_.prepare_in_background(lanes_.clients);
+  if (!core_.lanes.clients.current) appender_.prepare_in_background(core_.lanes.clients);
   janitor_.wake();
   core_.run_in_background([this] { return epochs_.keep_reserve(); });
   if (core_.options.scrub_period.count() > 0) core_.run_in_background([this] { return scrubber_.keep_scrubbing(); });
@@ -78,7 +77,7 @@ Task<DriveUsage> LocalDrive::usage() {
   const std::uint64_t segment_bytes = core_.identity.segment_bytes;
   const std::lock_guard lock(core_.mutex);
   const std::shared_ptr<OpenSegment>& newest =
-      lanes_.clients.current ? lanes_.clients.current : lanes_.clients.prepared;
+      core_.lanes.clients.current ? core_.lanes.clients.current : core_.lanes.clients.prepared;
   const std::uint64_t unallocated = newest ? newest->unallocated_bytes() : 0;
   const std::uint64_t reachable =
       core_.segments.size() * segment_bytes - unallocated + usable / kGrowthStepBytesMin * kGrowthStepBytesMin;
@@ -187,7 +186,7 @@ Task<> LocalDrive::write_clean_end() {
   IndexBatch batch;
   {
     const std::lock_guard lock(core_.mutex);
-    lanes_.for_each_segment([this, &batch](const std::shared_ptr<OpenSegment>& segment) {
+    core_.lanes.for_each_segment([this, &batch](const std::shared_ptr<OpenSegment>& segment) {
       if (segment->records() == 0) return;
       SegmentRow& row = core_.segments.at(segment->id()).row;
       row.mark_bytes = segment->mark_bytes();

@@ -61,15 +61,14 @@ class LocalDrive final : public Drive, private DriveOwner, public std::enable_sh
   DriveCore core_;
   std::shared_ptr<DiskLock> lock_;  ///< Shared with calls that may outlast the drive. It must outlive the index.
   RecordIndex index_;
-  Lanes lanes_;
-  Flusher flusher_{core_, index_, lanes_};
+  Flusher flusher_{core_, index_};
   DriveEpochs epochs_;
   SegmentSupply supply_;
-  Appender appender_{core_, index_, epochs_, lanes_, flusher_, supply_};
+  Appender appender_{core_, index_, epochs_, flusher_, supply_};
   RecordReader reader_{core_, index_};
   RecordRemover remover_{core_, index_};
-  SegmentCompactor compactor_{core_, index_, lanes_, flusher_, appender_};
-  Janitor janitor_{core_, index_, lanes_, flusher_, supply_, compactor_};
+  SegmentCompactor compactor_{core_, index_, flusher_, appender_};
+  Janitor janitor_{core_, index_, flusher_, supply_, compactor_};
   Scrubber scrubber_{core_, index_, reader_};
   CallCounter syncs_;
   boost::asio::steady_timer space_timer_{core_.home};  ///< Only the home thread uses it.

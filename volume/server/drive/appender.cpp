@@ -29,12 +29,12 @@ Task<> Appender::append(Append request) {
   std::optional<Result<Reserved>> outcome;
   {
     const std::lock_guard lock(core_.mutex);
-    outcome = try_reserve(lanes_.clients, request.record.size(), &request);
+    outcome = try_reserve(core_.lanes.clients, request.record.size(), &request);
   }
-  if (!outcome) outcome = co_await reserve(lanes_.clients, request.record.size(), &request);
+  if (!outcome) outcome = co_await reserve(core_.lanes.clients, request.record.size(), &request);
   CO_TRY_LET(Reserved reserved, std::move(*outcome));
   fill_header(request, reserved);
-  co_return co_await write_record(lanes_.clients, std::move(reserved), request.key, request.record);
+  co_return co_await write_record(core_.lanes.clients, std::move(reserved), request.key, request.record);
 }
 
 std::optional<Result<Reserved>> Appender::try_reserve(Lane& lane, std::uint64_t record_bytes, const Append* request) {
@@ -76,7 +76,7 @@ Task<Reserved> Appender::reserve(Lane& lane, std::uint64_t record_bytes, const A
 
 void Appender::rotate(Lane& lane) {
   if (lane.current) {
-    lanes_.closing.push_back(std::move(lane.current));
+    core_.lanes.closing.push_back(std::move(lane.current));
     core_.owner.wake_janitor();
   }
   lane.current = std::move(lane.prepared);
@@ -158,7 +158,7 @@ Error Appender::write_failed(Lane& lane, const Reserved& reserved, const Error& 
   }
   // No record may follow the hole, because a scan crosses only small gaps.
   if (lane.current == reserved.segment) {
-    lanes_.closing.push_back(std::move(lane.current));
+    core_.lanes.closing.push_back(std::move(lane.current));
     lane.current.reset();
     core_.owner.wake_janitor();
   }
@@ -182,7 +182,7 @@ Task<> Appender::prepare(Lane& lane) {
     } else {
       lane.refusal = taken.error();
       // A rewrite that found no space must not trigger another rewrite.
-      if (&lane == &lanes_.clients) core_.owner.wake_janitor();
+      if (&lane == &core_.lanes.clients) core_.owner.wake_janitor();
     }
     core_.room.notify_all();
   }
@@ -190,7 +190,7 @@ Task<> Appender::prepare(Lane& lane) {
 }
 
 void Appender::grow_in_background() {
-  lanes_.clients.preparing = true;
+  core_.lanes.clients.preparing = true;
   core_.run_in_background([this] { return grow_current(); });
 }
 
@@ -200,14 +200,15 @@ Task<> Appender::grow_current() {
   {
     const std::lock_guard lock(core_.mutex);
     // A failed write may have closed the segment meanwhile.
-    if (lanes_.clients.current && lanes_.clients.current->unallocated_bytes() > 0) segment = lanes_.clients.current;
+    if (core_.lanes.clients.current && core_.lanes.clients.current->unallocated_bytes() > 0)
+      segment = core_.lanes.clients.current;
     if (segment) allocated = segment->allocated_bytes;
   }
   if (segment) allocated = co_await core_.allocator.grow(*segment->file(), *allocated);
   const std::lock_guard lock(core_.mutex);
-  lanes_.clients.preparing = false;
-  ++lanes_.clients.attempts;
-  lanes_.clients.refusal = allocated ? std::nullopt : std::optional(allocated.error());
+  core_.lanes.clients.preparing = false;
+  ++core_.lanes.clients.attempts;
+  core_.lanes.clients.refusal = allocated ? std::nullopt : std::optional(allocated.error());
   if (segment && allocated) segment->allocated_bytes = *allocated;
   core_.room.notify_all();
   co_return Unit{};

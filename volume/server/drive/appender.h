@@ -21,9 +21,9 @@ struct Reserved {
 /// Threads: any I/O thread.
 class Appender {
  public:
-  Appender(DriveCore& core, const RecordIndex& index, const DriveEpochs& epochs, Lanes& lanes, Flusher& flusher,
+  Appender(DriveCore& core, const RecordIndex& index, const DriveEpochs& epochs, Flusher& flusher,
            SegmentSupply& supply)
-      : core_(core), index_(index), epochs_(epochs), lanes_(lanes), flusher_(flusher), supply_(supply) {}
+      : core_(core), index_(index), epochs_(epochs), flusher_(flusher), supply_(supply) {}
 
   Task<> append(Append request);
   CallCount calls() const { return appends_.read(); }
@@ -50,7 +50,6 @@ class Appender {
   DriveCore& core_;
   const RecordIndex& index_;
   const DriveEpochs& epochs_;
-  Lanes& lanes_;
   Flusher& flusher_;
   SegmentSupply& supply_;
   CallCounter appends_;

@@ -141,7 +141,7 @@ Task<std::optional<SegmentCompactor::Move>> SegmentCompactor::move_record(const 
   }
   Buffer record = std::move(read).value();
   RecordHeader& header = *reinterpret_cast<RecordHeader*>(record.data());
-  CO_TRY_LET(Reserved reserved, co_await appender_.reserve(lanes_.rewriting, record.size(), nullptr));
+  CO_TRY_LET(Reserved reserved, co_await appender_.reserve(core_.lanes.rewriting, record.size(), nullptr));
   const SegmentIdentity& to = reserved.segment->identity();
   header.segment = to.segment.value;
   header.segment_incarnation = to.incarnation;
@@ -158,7 +158,7 @@ Task<std::optional<SegmentCompactor::Move>> SegmentCompactor::move_record(const 
   const std::lock_guard lock(core_.mutex);
   reserved.segment->written(reserved.place.ticket, written ? std::optional(summary_entry(header)) : std::nullopt);
   core_.room.notify_all();
-  if (!written) co_return appender_.write_failed(lanes_.rewriting, reserved, written.error());
+  if (!written) co_return appender_.write_failed(core_.lanes.rewriting, reserved, written.error());
   move.write = flusher_.count_written(record.size());
   core_.stats.rewritten_bytes += record.size();
   co_return std::optional(std::move(move));
@@ -215,7 +215,7 @@ Task<> SegmentCompactor::finish_moves(std::vector<Move> moves) {
   }
   CO_TRY(co_await index_.write(std::move(batch)));
   const std::lock_guard lock(core_.mutex);
-  if (!lanes_.closing.empty()) core_.owner.wake_janitor();
+  if (!core_.lanes.closing.empty()) core_.owner.wake_janitor();
   co_return looked_up;
 }
 

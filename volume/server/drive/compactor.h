@@ -14,8 +14,8 @@ namespace firn::volume {
 /// Threads: the drive's home thread.
 class SegmentCompactor {
  public:
-  SegmentCompactor(DriveCore& core, RecordIndex& index, Lanes& lanes, Flusher& flusher, Appender& appender)
-      : core_(core), index_(index), lanes_(lanes), flusher_(flusher), appender_(appender) {}
+  SegmentCompactor(DriveCore& core, RecordIndex& index, Flusher& flusher, Appender& appender)
+      : core_(core), index_(index), flusher_(flusher), appender_(appender) {}
 
   /// Does nothing while it runs, or while it rests after it found no room. Requires the mutex.
   void start();
@@ -43,7 +43,6 @@ class SegmentCompactor {
 
   DriveCore& core_;
   RecordIndex& index_;
-  Lanes& lanes_;
   Flusher& flusher_;
   Appender& appender_;
   bool running_ = false;

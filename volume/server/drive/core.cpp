@@ -22,6 +22,7 @@ DriveCore::DriveCore(DriveOwner& drive, DriveParts& parts)
                        .reserve_bytes = options.reserve_bytes,
                        .device = parts.device}),
       segments(std::move(parts.segments)),
+      lanes(std::move(parts.open_segments)),
       stats(parts.stats) {}
 
 void DriveCore::fence(const Error& reason) {

@@ -10,6 +10,7 @@
 #include "disk/drive_calls.h"
 #include "firn/base/gate.h"
 #include "firn/volume/drive.h"
+#include "server/drive/lanes.h"
 #include "server/drive_parts.h"
 #include "server/segment_allocator.h"
 #include "shard/async_condition.h"
@@ -83,6 +84,7 @@ class DriveCore {
   AsyncCondition room;     ///< Appends wait here for the write window, a flush or a prepared segment.
   AsyncCondition flushed;  ///< Notified when a flush ends.
   SegmentTable segments;
+  Lanes lanes;
   std::optional<Error> fence_reason;
   DriveStats stats;
 

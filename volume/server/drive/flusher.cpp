@@ -55,7 +55,7 @@ Flusher::Flush Flusher::take_flush() {
   // These writes are all complete, so the next flush covers them.
   Flush flush{.segments = {}, .records = std::move(unsynced_), .target = written_, .bytes = unsynced_bytes_};
   unsynced_.clear();
-  lanes_.for_each_segment([&flush](const std::shared_ptr<OpenSegment>& segment) {
+  core_.lanes.for_each_segment([&flush](const std::shared_ptr<OpenSegment>& segment) {
     if (!segment->dirty) return;
     segment->dirty = false;
     flush.segments.push_back(segment);
@@ -140,7 +140,7 @@ Task<> Flusher::settle() {
   }
   CO_TRY(co_await index_.write(std::move(batch), std::move(rows)));
   const std::lock_guard lock(core_.mutex);
-  if (!lanes_.closing.empty()) core_.owner.wake_janitor();
+  if (!core_.lanes.closing.empty()) core_.owner.wake_janitor();
   index_.flush_when_due();
   co_return Unit{};
 }

@@ -4,7 +4,6 @@
 #include <memory>
 #include <vector>
 
-#include "server/drive/lanes.h"
 #include "server/drive/record_index.h"
 
 namespace firn::volume {
@@ -27,7 +26,7 @@ class Flusher {
     std::uint64_t ticket = 0;
   };
 
-  Flusher(DriveCore& core, RecordIndex& index, const Lanes& lanes) : core_(core), index_(index), lanes_(lanes) {}
+  Flusher(DriveCore& core, RecordIndex& index) : core_(core), index_(index) {}
 
   // These require the mutex.
   bool has_room(std::uint64_t record_bytes) const { return unsynced_bytes_ + record_bytes <= kUnsyncedBytesMax; }
@@ -61,7 +60,6 @@ class Flusher {
 
   DriveCore& core_;
   RecordIndex& index_;
-  const Lanes& lanes_;
   std::vector<Written> unsynced_;
   std::vector<Written> unsettled_;    ///< Flushed, but not yet in the index.
   std::uint64_t unsynced_bytes_ = 0;  ///< Written or being flushed.

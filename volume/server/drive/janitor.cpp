@@ -8,15 +8,9 @@
 
 namespace firn::volume {
 
-Janitor::Janitor(DriveCore& core, RecordIndex& index, Lanes& lanes, Flusher& flusher, SegmentSupply& supply,
+Janitor::Janitor(DriveCore& core, RecordIndex& index, Flusher& flusher, SegmentSupply& supply,
                  SegmentCompactor& compactor)
-    : core_(core),
-      index_(index),
-      lanes_(lanes),
-      flusher_(flusher),
-      supply_(supply),
-      compactor_(compactor),
-      grace_timer_(core.home) {
+    : core_(core), index_(index), flusher_(flusher), supply_(supply), compactor_(compactor), grace_timer_(core.home) {
   for (std::uint32_t i = 0; i < core.segments.size(); ++i) {
     SegmentTable::Segment& segment = core.segments.at(SegmentId{i});
     if (segment.row.state != SegmentState::sealed || segment.row.live_records != 0) continue;
@@ -55,7 +49,7 @@ Task<> Janitor::seal_closing() {
   std::uint64_t written = 0;
   {
     const std::lock_guard lock(core_.mutex);
-    full = lanes_.closing;
+    full = core_.lanes.closing;
     written = flusher_.written();
   }
   if (full.empty()) co_return Unit{};
@@ -98,7 +92,7 @@ Task<> Janitor::seal(std::shared_ptr<OpenSegment> segment) {
   IndexBatch batch;
   {
     const std::lock_guard lock(core_.mutex);
-    std::erase(lanes_.closing, segment);
+    std::erase(core_.lanes.closing, segment);
     SegmentTable::Segment& sealed = core_.segments.at(segment->id());
     sealed.row.state = SegmentState::sealed;
     sealed.row.mark_bytes = segment->tail_bytes();

@@ -14,8 +14,7 @@ namespace firn::volume {
 /// Threads: the drive's home thread.
 class Janitor {
  public:
-  Janitor(DriveCore& core, RecordIndex& index, Lanes& lanes, Flusher& flusher, SegmentSupply& supply,
-          SegmentCompactor& compactor);
+  Janitor(DriveCore& core, RecordIndex& index, Flusher& flusher, SegmentSupply& supply, SegmentCompactor& compactor);
 
   /// Requests a pass, from any thread. Requires the mutex.
   void wake();
@@ -34,7 +33,6 @@ class Janitor {
 
   DriveCore& core_;
   RecordIndex& index_;
-  Lanes& lanes_;
   Flusher& flusher_;
   SegmentSupply& supply_;
   SegmentCompactor& compactor_;
