@@ -26,10 +26,22 @@ def delete(link, *keys):
 
 def test_delete_markers_fill_the_window(source, remote, proxy, wire):
     link = Link(source, remote, url=wire.url).configure()
-    proxy.script = hold = Hold(128, lambda request: request.method == "DELETE")
+    hold, is_busy, has_deleted = Hold(128, lambda request: request.method == "DELETE"), threading.Event(), threading.Event()
+
+    def script(request):
+        """The deletes are committed in several commands. An upload keeps the rule busy until all are in the log."""
+        if request.method == "PUT":
+            is_busy.set()
+            has_deleted.wait(20)
+        hold(request)
+
+    proxy.script = script
     wire.change(rtt_ms=20)
     wire.take()
+    link.put("first")
+    assert is_busy.wait(60)
     delete(link, *(f"k{number}" for number in range(200)))
+    has_deleted.set()
     link.settle()
     counts = wire.take()
     assert hold.reached.is_set() and (counts["peak"], counts["DELETE"]) == (128, 200)
