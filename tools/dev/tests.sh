@@ -129,15 +129,18 @@ test_default() {
   compile_checks --commits 25 >build/compile-checks.log 2>&1 &
   local checks=$!
   phase "S3, clients and tables" run_python_tests "${two_per_core[@]}" "${smoke[@]}" -m "not engines" "${feature_folders[@]}"
+  # The unit tests and the package need the finished build. This waits for its lock; the job above reports a failure.
+  phase "wait for the build" build_preset release all firn_layers || true
+  # The longest unit tests mostly wait for timeouts, so one more runs than there are cores.
+  jobs=$((jobs + 1)) phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow \
+    >build/unit-tests.log 2>&1 &
+  local unit_tests=$!
   # One worker, because each would start four nodes and collect the tests.
   phase "production profile" run_python_tests "${smoke[@]}" --production -m "not engines" s3 identity tables
-  join_background $checks build/compile-checks.log
-  # The unit tests use the CPU time that the remaining Python tests leave. The package is made from the finished build.
-  phase "unit tests and simulation (in the background)" run_unit_tests release -LE slow >build/unit-tests.log 2>&1 &
-  local unit_tests=$!
   phase "package and deployment" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" deploy
   phase "smoke tests: faults and cluster" run_python_tests "${side_by_side[@]}" "${smoke[@]}" -m "not engines" fault cluster
   join_background $unit_tests build/unit-tests.log
+  join_background $checks build/compile-checks.log
 }
 
 sanitize() {  # sanitize PRESET [NAME]
