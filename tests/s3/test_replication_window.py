@@ -26,7 +26,8 @@ def delete(link, *keys):
 
 def test_delete_markers_fill_the_window(source, remote, proxy, wire):
     link = Link(source, remote, url=wire.url).configure()
-    hold, is_busy, has_deleted = Hold(128, lambda request: request.method == "DELETE"), threading.Event(), threading.Event()
+    hold = Hold(128, lambda request: request.method == "DELETE")
+    is_busy, has_deleted = threading.Event(), threading.Event()
 
     def script(request):
         """The deletes are committed in several commands. An upload keeps the rule busy until all are in the log."""
