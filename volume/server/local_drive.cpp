@@ -167,6 +167,7 @@ Task<> LocalDrive::stop() {
   co_await boost::asio::post(boost::asio::bind_executor(caller, boost::asio::use_awaitable));
   Result<> outcome;
   if (!core_.fenced()) outcome = co_await write_clean_end();
+  close_segments();
   std::function<Result<>()> close = [index = index_.release(), lock = std::move(lock_)]() mutable -> Result<> {
     index.reset();
     lock.reset();
@@ -176,6 +177,16 @@ Task<> LocalDrive::stop() {
   const Result<> closed =
       co_await core_.calls->run(std::move(close), core_.fenced() ? kFailedClosePatience : kDrivePatience);
   co_return closed ? outcome : closed;
+}
+
+/// An idle thread may keep a reference to this object for long, and must not keep the file system mounted.
+void LocalDrive::close_segments() {
+  Lanes lanes({});
+  std::vector<std::shared_ptr<DiskFile>> files;  // Both close their files after the mutex is released.
+  const std::lock_guard lock(core_.mutex);
+  std::swap(lanes, core_.lanes);
+  files = core_.segments.take_files();
+  flusher_.forget_records();
 }
 
 Task<> LocalDrive::write_clean_end() {

@@ -57,6 +57,7 @@ class LocalDrive final : public Drive, private DriveOwner, public std::enable_sh
   Task<> await_space();
   Task<> tell_no_more(IndexBatch batch);
   Task<> write_clean_end();
+  void close_segments();
 
   DriveCore core_;
   std::shared_ptr<DiskLock> lock_;  ///< Shared with calls that may outlast the drive. It must outlive the index.

@@ -59,6 +59,15 @@ void SegmentTable::keep_file(SegmentId id, std::shared_ptr<DiskFile> file, std::
   open_.erase(open_.begin());
 }
 
+std::vector<std::shared_ptr<DiskFile>> SegmentTable::take_files() {
+  std::vector<std::shared_ptr<DiskFile>> files;
+  for (Segment& segment : segments_) {
+    if (segment.file) files.push_back(std::move(segment.file));
+  }
+  open_.clear();
+  return files;
+}
+
 void SegmentTable::used(SegmentId id) {
   open_.erase(at(id).last_used);
   at(id).last_used = ++use_counter_;

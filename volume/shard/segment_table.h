@@ -53,6 +53,8 @@ class SegmentTable {
   std::shared_ptr<DiskFile> file(SegmentId id);
   /// Beyond `most` files, releases the least recently used.
   void keep_file(SegmentId id, std::shared_ptr<DiskFile> file, std::size_t most);
+  /// Gives up all open files.
+  std::vector<std::shared_ptr<DiskFile>> take_files();
 
   std::uint64_t live_bytes() const;
   /// Segments that hold records or are about to.

@@ -32,6 +32,11 @@ class Flusher {
   bool has_room(std::uint64_t record_bytes) const { return unsynced_bytes_ + record_bytes <= kUnsyncedBytesMax; }
   /// The record is readable from now on, and is indexed after the next flush.
   void add(Written record, std::uint64_t record_bytes);
+  /// For a drive that has stopped. Its next start finds these records by a scan.
+  void forget_records() {
+    unsynced_.clear();
+    unsettled_.clear();
+  }
   /// Counts a write that its caller will index. Returns its number.
   std::uint64_t count_written(std::uint64_t record_bytes);
   std::uint64_t written() const { return written_; }  ///< The number of the last write.
