@@ -276,7 +276,7 @@ Task<> Repairer::repair_extent(const metadata::DegradedExtent& extent) {
   }
   if (!repaired) CO_TRY(co_await record_unreadable(part, extent.missing, repaired.error().code));
   CO_TRY_LET(const erasure::ShardMask good, repaired);
-  if (good == 0) co_return error(Errc::corrupt, "no shard could be rebuilt");
+  if (good == 0) co_return error(Errc::durability_unavailable, "no drive has stored a rebuilt shard");
   CO_TRY(FIRN_INVARIANT((good & ~extent.missing) == 0));  // No other shard was read back.
   // Rejected if a drive that was found good has since been replaced by one without the shard.
   const std::vector<metadata::GoodShards> list(1, {.extent = extent.extent, .epoch = epoch, .shards = good});

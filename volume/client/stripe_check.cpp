@@ -87,6 +87,18 @@ bool StripeCheck::gone() const {
   return denied >= extent_.shape.data;
 }
 
+erasure::ShardMask StripeCheck::unreachable() const {
+  erasure::ShardMask shards = 0;
+  for (std::uint8_t shard = 0; shard < extent_.shape.total(); ++shard) {
+    const auto& read = reads_[shard];
+    if (read && read->is_good()) continue;
+    const Errc code = read && read->is_bad() ? read->failure().code : Errc::drive_unreachable;
+    const bool is_silent = code == Errc::request_timeout || code == Errc::slow_down;
+    if (is_silent || code == Errc::drive_out || code == Errc::drive_unreachable) shards |= shard_bit(shard);
+  }
+  return shards;
+}
+
 MutableBytes StripeCheck::chunk(std::uint8_t shard) {
   const std::uint32_t chunk_bytes = extent_.geometry.chunk_bytes(stripe_);
   const std::uint32_t stored = stored_bytes(shard);
@@ -114,8 +126,11 @@ Result<> StripeCheck::rebuild(erasure::ShardMask wanted) {
     }
   }
   if (std::popcount(sources) < extent_.shape.data) {
-    return error(Errc::corrupt, "fewer than k valid shards are left of extent " + to_string(extent_.id) + " stripe " +
-                                    std::to_string(stripe_));
+    const std::string place = "extent " + to_string(extent_.id) + " stripe " + std::to_string(stripe_);
+    if (std::popcount(sources | (unreachable() & ~wanted)) >= extent_.shape.data) {
+      return error(Errc::durability_unavailable, "fewer than k shards are reachable for " + place);
+    }
+    return error(Errc::corrupt, "fewer than k valid shards are left of " + place);
   }
   return core_->view()->codec(extent_.shape).rebuild(sources, computed, std::span(shards).first(extent_.shape.total()));
 }

@@ -33,8 +33,8 @@ class StripeCheck {
 
   /// Shards among the good ones that do not fit the others: k of them decide, data before parity.
   Result<erasure::ShardMask> misfits();
-  /// Computes the chunks of `wanted` from good shards that are not wanted themselves, and from strays. Errc::corrupt
-  /// when there are fewer than k.
+  /// Computes the chunks of `wanted` from good shards that are not wanted themselves, and from strays. With fewer
+  /// than k of them: Errc::durability_unavailable if unreachable shards may make up for that, and otherwise corrupt.
   Result<> rebuild(erasure::ShardMask wanted);
   /// A rebuilt chunk, as long as every chunk of the stripe.
   ByteView rebuilt(std::uint8_t shard) const { return rebuilt_[shard].view(); }
@@ -43,6 +43,8 @@ class StripeCheck {
   std::uint32_t stored_bytes(std::uint8_t shard) const { return extent_.geometry.stored_bytes(stripe_, shard); }
 
  private:
+  /// The shards whose drive was not asked or has not responded. They may be intact.
+  erasure::ShardMask unreachable() const;
   struct Wanted {
     std::uint8_t shard = 0;
     std::uint32_t bytes = 0;                        ///< 0: the header alone.

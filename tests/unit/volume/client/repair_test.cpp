@@ -186,6 +186,15 @@ TEST(Repair, RefusesWithThreeShardsGone) {
   EXPECT_EQ(*f.verify(), 0b111U);
 }
 
+TEST(Repair, DoesNotCallUnreachableShardsCorrupt) {
+  Fixture f(100'000);
+  f.cluster.drive(0).forget_all();
+  for (std::size_t i = 1; i < 3; ++i) f.cluster.drive(i).fail_reads(Errc::drive_unreachable);
+  EXPECT_EQ(f.repair(0b1).code(), Errc::durability_unavailable);
+  for (std::size_t i = 1; i < 3; ++i) f.cluster.drive(i).fail_reads(std::nullopt);
+  EXPECT_EQ(*f.repair(0b1), 0b1U);
+}
+
 TEST(Repair, SaysThatAnExtentIsGone) {
   Fixture f(5 * kMiB);
   for (std::size_t i = 0; i < 6; ++i) f.cluster.drive(i).forget_all();
