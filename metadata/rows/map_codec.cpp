@@ -22,6 +22,7 @@ void write_map_part(const DriveRecord& drive, proto::DriveRow& row) {
   row.set_closing(drive.closing);
   row.set_capacity_bytes(drive.capacity_bytes);
   row.set_zone(drive.zone);
+  row.set_for_metadata(drive.for_metadata);
 }
 
 bool read_map_part(const proto::DriveRow& row, DriveRecord& drive) {
@@ -31,6 +32,7 @@ bool read_map_part(const proto::DriveRow& row, DriveRecord& drive) {
   drive.closing = row.closing();
   drive.capacity_bytes = row.capacity_bytes();
   drive.zone = row.zone();
+  drive.for_metadata = row.for_metadata();
   return from_number(row.index(), drive.index) && from_bytes(row.uuid(), drive.uuid);
 }
 
@@ -101,11 +103,22 @@ void to_proto(const MapRecord& map, proto::MapRow& out) {
   for (const SetRecord& set : map.sets) write_map_part(set, *out.add_sets());
   for (const NodeRecord& node : map.nodes) write_map_part(node, *out.add_nodes());
   out.set_next_drive(map.next_drive);
+  out.set_data_shards(map.data_shards);
+  out.set_parity_shards(map.parity_shards);
+}
+
+std::size_t stored_bytes(const MapRecord& map) {
+  proto::MapRow row;
+  to_proto(map, row);
+  return row.ByteSizeLong();
 }
 
 bool from_proto(const proto::MapRow& in, MapRecord& out) {
   out = {.version = in.version()};
   out.next_drive = in.next_drive();
+  if (in.data_shards() > kShardsMax || in.parity_shards() > kShardsMax) return false;
+  out.data_shards = static_cast<std::uint8_t>(in.data_shards());
+  out.parity_shards = static_cast<std::uint8_t>(in.parity_shards());
   if (!from_bytes(in.cluster(), out.cluster)) return false;
   for (const proto::DriveRow& row : in.drives()) {
     if (!read_map_part(row, out.drives.emplace_back())) return false;

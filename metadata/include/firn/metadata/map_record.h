@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -7,6 +8,9 @@
 #include "firn/base/ids.h"
 
 namespace firn::metadata {
+
+/// Earlier releases drop a map's coding and its drives' roles when they store the next version.
+inline constexpr std::uint32_t kLevelOfCodingChanges = 5, kLevelOfMetadataDrives = 5;
 
 /// A drive and a stripe set as the metadata tier records them (the volume tier's ClusterMap says the same in its own
 /// words).
@@ -19,6 +23,9 @@ struct DriveRecord {
   bool closing = false;  ///< Its node is about to stop: new extents go to sets without it, as far as there can be such.
   std::uint64_t capacity_bytes = 0;  ///< Approximate file system size, for placement. 0: not reported yet.
   std::string zone = {};             ///< Its node's zone. Empty until all nodes have reported one.
+  bool for_metadata = false;         ///< One of its node's --metadata-drives.
+
+  bool takes_shards() const { return !leaving && !for_metadata; }
 };
 /// A shard slot that is moving, or has moved, from another drive to the set's current member.
 struct MoveRecord {
@@ -53,6 +60,11 @@ struct MapRecord {
   std::vector<SetRecord> sets;
   std::vector<NodeRecord> nodes = {};
   std::uint32_t next_drive = 0;  ///< Above all indexes ever given; 0: that is one above the last of `drives`.
+  /// The coding of new extents. Both are 0 until it is changed, and the first set's coding then applies.
+  std::uint8_t data_shards = 0, parity_shards = 0;
 };
+
+/// The size of the map's row.
+std::size_t stored_bytes(const MapRecord& map);
 
 }  // namespace firn::metadata
