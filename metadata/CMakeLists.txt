@@ -271,6 +271,8 @@ firn_library(metadata
     server/local_client.h
     server/local_node.cpp
     server/local_node.h
+    server/copies.cpp
+    server/copies.h
     server/maintenance.cpp
     server/maintenance.h
     server/membership.cpp

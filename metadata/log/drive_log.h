@@ -23,6 +23,8 @@ class DriveLog : public ReplicatedLog {
   virtual std::vector<DriveIndex> members() const = 0;
   /// The drive has left the log set.
   virtual void drive_left(DriveIndex) {}
+  /// The same for a drive that works: no write to it begins after this has returned. Blocks.
+  virtual Result<> release_drive(DriveIndex drive) = 0;
   /// Makes room for entries ahead of their coming.
   virtual Result<> prepare() = 0;
   /// Entries up to `index` are in the state on all its drives.

@@ -49,6 +49,13 @@ Result<> SingleNodeLog::join_drive(const LogSet::Drive& drive) {
   return join({drive.index, std::move(directory)});
 }
 
+Result<> SingleNodeLog::release_drive(DriveIndex) {
+  return on_log_thread([this] {
+    forget_lost_members();
+    return Result<>();
+  });
+}
+
 Result<> SingleNodeLog::join(Member member) {
   const std::lock_guard preparing(preparing_);
   // Any existing files are stale.

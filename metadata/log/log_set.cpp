@@ -25,7 +25,7 @@ std::string to_text(const std::vector<DriveIndex>& drives) {
 
 }  // namespace
 
-LogSet::LogSet(const Options& options) : losses_(options.losses) {
+LogSet::LogSet(const Options& options) : losses_(options.losses), is_preferred_(options.is_preferred) {
   for (const Drive& drive : options.drives) living_[drive.index] = drive.directory;
 }
 
@@ -100,9 +100,10 @@ Result<> LogSet::format(const Options& options) {
   record_ = {};
   count(options.drive_count);
   fill_random(std::as_writable_bytes(std::span(record_.identity.bytes)));
-  for (const auto& [drive, directory] : living_) {
-    if (record_.members.size() < record_.full_size(living_.size())) record_.members.push_back(drive);
+  for (const Drive& drive : candidates()) {
+    if (record_.members.size() < record_.full_size(living_.size())) record_.members.push_back(drive.index);
   }
+  std::ranges::sort(record_.members);
   Failed failed;
   TRY(write(failed));
   // A first start fails if it cannot use every configured drive.
@@ -214,6 +215,17 @@ Result<> LogSet::add(DriveIndex drive) {
   });
 }
 
+Result<> LogSet::release(DriveIndex drive) {
+  return change([&](Failed& failed) -> Result<> {
+    if (!record_.has(drive)) return {};
+    if (record_.members.size() == 1) return refused("no other drive has a copy of the metadata");
+    std::erase(record_.members, drive);
+    TRY(write(failed));
+    log::info("metadata: log set {} is {}", record_.number, to_text(record_.members));
+    return {};
+  });
+}
+
 Result<> LogSet::returned(Drive drive) {
   return change([&](Failed& failed) -> Result<> {
     if (living_.contains(drive.index)) return {};
@@ -263,6 +275,12 @@ std::vector<LogSet::Drive> LogSet::living() const {
   const std::lock_guard lock(mutex_);
   std::vector<Drive> drives;
   for (const auto& [index, directory] : living_) drives.push_back({index, directory});
+  return drives;
+}
+
+std::vector<LogSet::Drive> LogSet::candidates() const {
+  std::vector<Drive> drives = living();
+  std::ranges::stable_partition(drives, [this](const Drive& drive) { return is_preferred(drive.index); });
   return drives;
 }
 

@@ -58,6 +58,7 @@ class LogSet {
     std::vector<Drive> drives;  ///< The drives that are present.
     std::uint16_t drive_count = 0;
     std::uint16_t losses = 0;  ///< Fewer are tolerated while the node has no more drives than this.
+    std::function<bool(DriveIndex)> is_preferred = {};  ///< As in Node::Options.
   };
   /// Called without the lock, after the drive was recorded out of the set.
   using DriveFailed = std::function<void(DriveIndex, const Error&)>;
@@ -85,6 +86,8 @@ class LogSet {
   Result<> drop(DriveIndex drive, const Error& why);
   /// Makes a living drive, which must hold log and state, a member.
   Result<> add(DriveIndex drive);
+  /// Ends a drive's membership, and leaves it among the living. Another member must remain.
+  Result<> release(DriveIndex drive);
   /// Reports a returned, replaced or new drive. It receives the record and may then become a member. This is deferred
   /// while the local log may be stale.
   Result<> returned(Drive drive);
@@ -94,6 +97,9 @@ class LogSet {
 
   LogSetRecord record() const;
   std::vector<Drive> living() const;
+  /// The same, with the preferred drives first.
+  std::vector<Drive> candidates() const;
+  bool is_preferred(DriveIndex drive) const { return is_preferred_ && is_preferred_(drive); }
   /// The live members.
   std::vector<Drive> present_members() const;
   /// Changes with every record.
@@ -122,8 +128,9 @@ class LogSet {
   std::map<DriveIndex, std::filesystem::path> living_;
   std::map<DriveIndex, std::filesystem::path> late_;  ///< Drives that become live at `outrank`.
   const std::uint16_t losses_;
+  const std::function<bool(DriveIndex)> is_preferred_;
   bool fresh_ = false;
-  bool perhaps_old_ = false;
+  std::atomic<bool> perhaps_old_{false};
   std::atomic<std::uint64_t> number_{0};
   std::atomic<bool> broken_{false};
   DriveFailed drive_failed_;

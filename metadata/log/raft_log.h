@@ -86,6 +86,10 @@ class RaftLog final : public DriveLog {
   Status status() const override;
   std::vector<DriveIndex> members() const override;
   void drive_left(DriveIndex drive) override { firn_raft_drop_drive(raft_, drive.value); }
+  Result<> release_drive(DriveIndex drive) override {
+    drive_left(drive);
+    return {};
+  }
   Result<> prepare() override { return {}; }
   void drop_below(std::uint64_t index) override;
   Result<> join_drive(const LogSet::Drive& drive) override;

@@ -66,6 +66,7 @@ class SingleNodeLog final : public DriveLog {
   /// Gives the drive the whole retained log, synced, and makes it a member of log and log set.
   Result<> join(Member member);
   Result<> join_drive(const LogSet::Drive& drive) override;
+  Result<> release_drive(DriveIndex drive) override;
 
  private:
   SingleNodeLog(LogSet& set, Clock& clock, std::vector<Member> members, Options options);

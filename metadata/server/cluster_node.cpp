@@ -441,7 +441,8 @@ void ClusterNode::heard_term(NodeId from, std::uint64_t term) {
   const std::string why =
       "node " + std::to_string(from.value) +
       " has been through a forced membership change or a restore, so this node's metadata is stale. This node serves "
-      "no metadata and does not vote. Stop it, move `meta` away on each of its drives, and start it again";
+      "no metadata and does not vote. Run `firn recover`";
+  stale_ = true;
   firn_raft_give_up(log().raft(), {reinterpret_cast<const std::uint8_t*>(why.data()), why.size()});
 }
 

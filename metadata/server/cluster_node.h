@@ -36,6 +36,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   Status status() const override {
     Status status = LocalNode::status();
     status.last_index = raft_status().last;
+    status.stale = stale_;
     return status;
   }
   Task<> change_members(MemberChange change, NodeId node) override;
@@ -109,6 +110,7 @@ class ClusterNode final : public LocalNode, public RaftEndpoint {
   std::chrono::steady_clock::time_point next_time_;  ///< When the next time request is due.
   std::chrono::steady_clock::time_point next_second_;
   std::chrono::steady_clock::time_point led_at_ = std::chrono::steady_clock::now();  ///< When a leader was last seen.
+  std::atomic<bool> stale_{false};         ///< A peer has a later recovery generation.
   std::atomic<std::uint64_t> history_{0};  ///< The recovery generation at the last tick. Kept if the log fails.
   std::chrono::steady_clock::time_point next_sweeps_;
   std::uint64_t kept_from_ = 0;  ///< On the leader: the value last sent to the followers.

@@ -32,6 +32,13 @@ double first_blob_collection_share(StateDirectory& state, const std::filesystem:
   return failure || space.available / copies >= blob_bytes ? kBlobCollectionShare : 0;
 }
 
+Result<std::unique_ptr<LogSet>> open_log_set(const Node::Options& options) {
+  return LogSet::open({.drives = options.drives,
+                       .drive_count = options.drive_count,
+                       .losses = options.losses,
+                       .is_preferred = options.is_preferred});
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Node>> Node::open(Runtime& runtime, Options options, Events events) {
@@ -67,8 +74,7 @@ LocalNode::~LocalNode() { stop(); }
 
 Result<> LocalNode::open() {
   TRY(lock_drives());
-  TRY_LET(set_,
-          LogSet::open({.drives = options_.drives, .drive_count = options_.drive_count, .losses = options_.losses}));
+  TRY_LET(set_, open_log_set(options_));
   set_->on_drive_failed([this](DriveIndex drive, const Error& why) { drive_lost(drive, why); });
   for (const DriveIndex drive : set_->record().retired) unlock_drive(drive);
   if (set_->fresh()) TRY(clear_drives());
@@ -103,14 +109,7 @@ void LocalNode::unlock_drive(DriveIndex drive) {
 
 /// Removes the leftovers of an interrupted first start.
 Result<> LocalNode::clear_drives() {
-  for (const LogSet::Drive& drive : set_->living()) {
-    std::error_code code;
-    std::filesystem::remove_all(state_path(drive.directory), code);
-    for (const auto& path : {log_path(drive.directory), raft_path(drive.directory)}) {
-      if (!code) std::filesystem::remove_all(path, code);
-    }
-    if (code) return system_error(code.value(), "clear " + drive.directory.string());
-  }
+  for (const LogSet::Drive& drive : set_->living()) TRY(remove_copy(drive.directory));
   return {};
 }
 
@@ -372,8 +371,7 @@ Result<Node::VerifyReport> LocalNode::verify_now() {
 
 Result<> LocalNode::restore(const std::function<Result<>(RocksStore&)>& fill) {
   TRY(lock_drives());
-  TRY_LET(set_,
-          LogSet::open({.drives = options_.drives, .drive_count = options_.drive_count, .losses = options_.losses}));
+  TRY_LET(set_, open_log_set(options_));
   if (!set_->fresh()) return error(Errc::already_exists, "the drives already contain metadata");
   TRY(clear_drives());
   const std::vector<LogSet::Drive> members = set_->present_members();

@@ -29,7 +29,9 @@ void warn(std::string_view doing, const Result<>& result) {
 }  // namespace
 
 Maintenance::Maintenance(Parts parts, std::uint64_t log_kept_bytes_max)
-    : parts_(parts), log_kept_bytes_max_(log_kept_bytes_max) {}
+    : parts_(parts),
+      log_kept_bytes_max_(log_kept_bytes_max),
+      copies_({parts.set, parts.log, parts.mirror, parts.guard, parts.reserve, cancelled_}) {}
 
 Maintenance::~Maintenance() { stop(); }
 
@@ -127,7 +129,7 @@ void Maintenance::run() {
       reserve_for_compaction();
     }
     if (members_wanted) {
-      fill_members(retiring);
+      if (copies_.arrange(retiring)) this->files_changed();
       let_drives_go(retiring);
     }
     reclaim_space(files_changed);
@@ -149,7 +151,7 @@ void Maintenance::serve_drives() {
          parts_.set.drop(drive, error(Errc::drive_out, "reported as failed")));
   }
   for (const LogSet::Drive& drive : returned) {
-    unfit_.erase(drive.index);
+    copies_.reconsider(drive.index);
     Result<> back = parts_.lock_drive(drive);
     if (back) {
       back = parts_.set.returned(drive);
@@ -242,48 +244,6 @@ void Maintenance::reclaim_space(bool files_changed) {
   const auto compact = [this, &options] { return compact_deletions(parts_.store, options); };
   if (due) warn("cannot compact the state", while_freeing_files(compact));
   warn("flush", flush_deletions(parts_.store, options));
-}
-
-/// A retiring member does not count, so its successor is filled before it leaves.
-void Maintenance::fill_members(const std::set<DriveIndex>& retiring) {
-  const auto stays = [&retiring](DriveIndex drive) { return !retiring.contains(drive); };
-  while (true) {
-    const LogSetRecord record = parts_.set.record();
-    std::vector<LogSet::Drive> living = parts_.set.living();
-    std::erase_if(living, [&stays](const LogSet::Drive& drive) { return !stays(drive.index); });
-    const auto members = static_cast<std::size_t>(std::ranges::count_if(record.members, stays));
-    if (members >= record.full_size(living.size())) return;
-    const LogSet::Drive* candidate = nullptr;
-    for (const LogSet::Drive& drive : living) {
-      if (candidate == nullptr && !record.has(drive.index) && !unfit_.contains(drive.index)) candidate = &drive;
-    }
-    if (candidate == nullptr) return;
-    {
-      const std::lock_guard lock(mutex_);
-      if (stopping_) return;
-    }
-    const Result<> joined = join(*candidate);
-    if (joined) continue;
-    if (joined.code() == Errc::cancelled) return;
-    parts_.mirror.drop(candidate->index);
-    parts_.reserve.forget(candidate->index);
-    if (joined.code() == Errc::drive_out) continue;  // The source failed, not this drive. Try the next source.
-    log::error("metadata: cannot copy the log and state to {}: {}", spelled(candidate->index), joined.error().detail);
-    unfit_.insert(candidate->index);
-    if (joined.code() == Errc::io_error)
-      warn("cannot remove a drive from the log set", parts_.set.drop(candidate->index, joined.error()));
-  }
-}
-
-/// State first, log next, membership last: until then the drive counts for nothing.
-Result<> Maintenance::join(const LogSet::Drive& drive) {
-  TRY_LET(std::unique_ptr<StateDirectory> state, open_state_directory(state_path(drive.directory)));
-  parts_.reserve.watch(drive.index, drive.directory);
-  TRY(parts_.guard.join({drive.index, std::move(state)}));
-  crash_point("join: state copied");
-  TRY(parts_.log.join_drive(drive));
-  files_changed();
-  return {};
 }
 
 }  // namespace firn::metadata

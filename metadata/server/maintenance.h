@@ -14,6 +14,7 @@
 #include "files/reserve.h"
 #include "log/drive_log.h"
 #include "log/log_set.h"
+#include "server/copies.h"
 #include "store/rocks_store.h"
 #include "store/state_guard.h"
 #include "store/state_mirror.h"
@@ -67,8 +68,6 @@ class Maintenance {
   void free_replaced_files();
   Result<> while_freeing_files(const std::function<Result<>()>& work);
   void reclaim_space(bool files_changed);
-  void fill_members(const std::set<DriveIndex>& retiring);
-  Result<> join(const LogSet::Drive& drive);
 
   const Parts parts_;
   const std::uint64_t log_kept_bytes_max_;
@@ -76,6 +75,7 @@ class Maintenance {
   std::atomic<bool> cancelled_{false};  ///< Ends a compaction at the stop.
 
   // Only for the thread.
+  Copies copies_;
   std::uint64_t state_bytes_ = 0;
   bool little_room_ = false;
   std::chrono::steady_clock::time_point next_reclaim_;  ///< Unless the files change earlier.
@@ -90,7 +90,6 @@ class Maintenance {
   std::deque<LogSet::Drive> returned_;
   std::set<DriveIndex> retiring_;
   std::set<DriveIndex> retired_;
-  std::set<DriveIndex> unfit_;  ///< Could not be filled: not tried again until they return.
   std::thread thread_;
 };
 

@@ -192,7 +192,7 @@ impl Copies {
         match writing.answer.recv_timeout(LOOK_PERIOD) {
             Ok(Err(Failure::Full(_))) if self.events.full(copy.drive) => {}
             // The copy was removed meanwhile. The others have the write.
-            Ok(Err(Failure::Full(_))) | Err(RecvTimeoutError::Timeout) if !self.has(copy) => return Some(Ok(())),
+            Ok(Err(_)) | Err(_) if !self.has(copy) => return Some(Ok(())),
             Ok(Err(Failure::Full(why))) if self.events.stopping() => return Some(Err(Failure::Full(why))),
             // Entries that other nodes acknowledged are safe. This node waits for space.
             Ok(Err(Failure::Full(_))) => thread::sleep(LOOK_PERIOD),

@@ -67,6 +67,33 @@ INSTANTIATE_TEST_SUITE_P(Points, CrashPoint,
                            return name;
                          });
 
+TEST(Crash, LosesNothingAtAnyStepOfAMoveToPreferredDrives) {
+  TestNode node(6, 2);
+  CrashOutcome outcome;
+  bool prefers_last = false;
+  const auto prefer = [&node](bool last) {
+    node.options.is_preferred = [last](DriveIndex drive) { return (drive.value >= 3) == last; };
+  };
+  for (const char* const point : {"join: state copied", "join: log copied", "join: member recorded",
+                                  "move: before the record", "move: recorded", "move: copy removed"}) {
+    for (const unsigned hit : {1U, 3U}) {
+      // Each round starts with all copies on one half of the drives, and moves them while it writes.
+      prefer(prefers_last);
+      ASSERT_TRUE(node.start());
+      const std::uint16_t first = prefers_last ? 3 : 0, left = 3 - first;
+      const std::vector<DriveIndex> wanted{{first}, {std::uint16_t(first + 1)}, {std::uint16_t(first + 2)}};
+      ASSERT_TRUE(node.wait_until([&] {
+        return node.node().status().members == wanted && !std::filesystem::exists(node.drive(left + 2) / "meta/log");
+      }));
+      EXPECT_TRUE(node.failed_drives().empty());
+      prefer(prefers_last = !prefers_last);
+      CrashPlan plan{.point = point, .hit = hit, .puts_max = 100'000, .seed = seed() + hit};
+      expect_survives(node, plan, outcome);
+      ASSERT_TRUE(outcome.crashed) << point;
+    }
+  }
+}
+
 TEST(Crash, KeepsEverythingWithAnyTwoOfSixDrivesGone) {
   TestNode node(6, 2);
   CrashOutcome outcome = crash(node, {.kill_after = 200, .seed = seed()}, {});

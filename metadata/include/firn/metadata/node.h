@@ -51,6 +51,8 @@ class Node {
     std::uint32_t feature_level = 0;  ///< The highest that it knows; 0: as built. Tests have it know another.
     /// Called with the state's feature level when it is opened and when it changes. Must return at once.
     std::function<void(std::uint32_t)> level_changed = {};
+    /// Log and state move to the drives for which this holds, and use others only while those are too few. Any thread.
+    std::function<bool(DriveIndex)> is_preferred = {};
   };
   /// Called on the node's own threads. Must return at once.
   struct Events {
@@ -122,6 +124,7 @@ class Node {
     bool failed = false;
     std::uint32_t feature_level = 1;  ///< The rules that commands are written by, which all nodes know.
     std::uint64_t last_index = 0;     ///< In a cluster: the last entry of this node's log, committed or not.
+    bool stale = false;               ///< It has failed because the cluster was recovered without this node.
   };
 
   struct VerifyReport {
