@@ -28,6 +28,7 @@ firn_library(admin
     routes/decommission.cpp
     routes/diagnostics.cpp
     routes/drives.cpp
+    routes/erasure.cpp
     routes/entities.cpp
     routes/event_targets.cpp
     routes/explain.cpp
@@ -71,8 +72,8 @@ firn_library(admin
     status/drives.h
     status/membership.cpp
     status/membership.h
-    status/narrow_sets.cpp
-    status/narrow_sets.h
+    status/other_codings.cpp
+    status/other_codings.h
     status/rebalance.cpp
     status/rebalance.h
     status/repair.cpp
@@ -82,7 +83,11 @@ firn_library(admin
     status_metrics.cpp
     status_watch.cpp
     traffic_history.cpp
+    health/causes.cpp
+    health/causes.h
     health/checks.cpp
+    health/metadata.cpp
+    health/metadata.h
     health/checks.h
     health/codes.h
     health/findings.cpp

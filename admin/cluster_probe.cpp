@@ -75,7 +75,7 @@ boost::asio::awaitable<ClusterHealth> probe_maintenance(Node& node, ClusterProbe
 /// On io thread 0, which owns the cluster map.
 boost::asio::awaitable<ClusterHealth> evaluate(Node& node, ClusterProbe probe) {
   ClusterHealth health;
-  health.quorum = probe.read ? unsigned{node.services().local_drives.plan().shape.data}
+  health.quorum = probe.read ? unsigned{node.services().volumes.map()->coding().data}
                              : write_quorum_shards(node.services().keeper.current());
   if (!node.ready()) {
     health.server_status = gateway::kServerOffline;

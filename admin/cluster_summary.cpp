@@ -45,7 +45,7 @@ std::optional<Capacity> capacity_of(const volume::ClusterMap& map, const DriveSp
   Capacity capacity;
   std::set<std::size_t> counted;
   for (const auto& [index, entry] : map.drives) {
-    if (!map.is_in(index)) continue;
+    if (!map.is_in(index) || entry.for_metadata) continue;
     const auto space = spaces.find(index);
     if (space == spaces.end()) return std::nullopt;
     const std::uint64_t free = free_bytes(space->second);

@@ -112,6 +112,8 @@ JsonTask declare_pool(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
 Task<> retire_node(const RouteRequest&, Controller*, iceberg::SystemTables*);
+JsonTask plan_erasure(const RouteRequest&, const NodeServices&);
+JsonTask set_erasure(const RouteRequest&, const NodeServices&);
 Task<> raise_level(metadata::Node&, Cluster*);
 
 namespace {
@@ -193,6 +195,8 @@ constexpr Route kRoutes[]{
     {"POST", "recovery", "firn:BeginRecovery", respond<begin_recovery>},
     {"DELETE", "recovery", "firn:FinishRecovery", respond<finish_recovery>},
     {"POST", "level", "firn:RaiseLevel", then_status<raise_level>},
+    {"GET", "erasure", "firn:PlanErasure", respond<plan_erasure>},
+    {"POST", "erasure", "firn:SetErasure", respond<set_erasure>},
     {"GET", "catalogs", "firn:ListCatalogs", respond<list_catalogs>},
     {"PUT", "catalogs/{name}", "firn:AddCatalog", respond<add_catalog>},
     {"DELETE", "catalogs/{name}", "firn:RemoveCatalog", respond<remove_catalog>},

@@ -217,9 +217,8 @@ boost::asio::awaitable<void> StatusWatch::ask_drive(DriveIndex index, std::share
 
 void StatusWatch::update_capacity() {
   if (node_.cluster() == nullptr && !file_systems_map_version_) return;
-  const NodeServices& services = node_.services();
-  summary_.capacity =
-      capacity_of(*services.volumes.map(), summary_.spaces, file_systems_, services.local_drives.plan().shape);
+  const auto map = node_.services().volumes.map();
+  summary_.capacity = capacity_of(*map, summary_.spaces, file_systems_, map->coding());
   metrics_.show_capacity(summary_.capacity);
 }
 

@@ -20,6 +20,7 @@ firn_library(cluster
     membership/numbering.cpp
     membership/roster.cpp
     rebalance/absences.cpp
+    rebalance/codings.cpp
     rebalance/growth.cpp
     rebalance/leaders.cpp
     rebalance/leaving.cpp
@@ -55,6 +56,7 @@ firn_library(cluster
     include/firn/cluster/membership/release_gate.h
     include/firn/cluster/membership/roster.h
     include/firn/cluster/rebalance/absences.h
+    include/firn/cluster/rebalance/codings.h
     include/firn/cluster/rebalance/growth.h
     include/firn/cluster/rebalance/leaders.h
     include/firn/cluster/rebalance/leaving.h

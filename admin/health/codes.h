@@ -10,7 +10,7 @@ inline constexpr std::string_view kWarning = "warning";
 struct CodeRow {
   std::string_view name;
   std::string_view severity;
-  std::string_view remedy;  ///< "{0}" stands for the subject.
+  std::string_view remedy;  ///< "{0}" stands for the subject. A consequence gets the remedy of its cause: causes.h.
 };
 
 /// Names are released and never change. docs/operations/health.md has a section for each. Within one severity, the
@@ -18,25 +18,30 @@ struct CodeRow {
 inline constexpr CodeRow kCodes[]{
     {"metadata_no_leader", kCritical,
      "Bring back a majority of the voting nodes. If they are lost for good, run 'firn recover'."},
-    {"objects_unreadable", kCritical, "Bring back any drive that is out. 'firn verify' lists the objects."},
+    {"objects_unreadable", kCritical, "'firn verify' lists the objects. Upload them again, or delete them."},
     {"writes_rejected", kCritical, "Bring back or replace the drives that are out."},
     {"metadata_full", kCritical, "Delete objects, or free space on the drives' file systems."},
     {"drive_full", kCritical, "Add space, or delete objects at the site that writes them."},
     {"key_unusable", kCritical, "Configure the key on every node. If it is lost, run 'firn kms dismiss'."},
     {"tier_unavailable", kCritical, "Bring the tier's store back. 'firn tier check {0}' tests it."},
     {"tier_damaged", kCritical, "Put the object back in the tier's store, or delete the versions that need it."},
-    {"node_unreachable", kWarning, "Start the node or repair its network. Drain it if it will not return."},
-    {"drive_out", kWarning, "Bring the drive back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
+    {"node_stale", kWarning,
+     "Run 'firn recover', and accept its plan. It replaces the metadata of node {0}, and keeps its shards."},
+    {"node_unreachable", kWarning,
+     "Start or restart node {0}, or repair its network. If it will not return, run 'firn drain-node {0}'."},
+    {"drive_out", kWarning, "Bring drive {0} back, or run 'firn replace-drive {0} DIRECTORY' on its node."},
     {"drive_slow", kWarning, "Check the disk and the kernel log. If it keeps stalling, run 'firn drain-drive {0}'."},
     {"drive_nearly_full", kWarning, "Delete objects, or add space."},
     {"drives_filling", kWarning, "'firn usage' shows what the buckets hold. Set a retention for it, or add space."},
     {"quota_full", kWarning, "Run 'firn quota set {0} SIZE', or free space. 'firn usage {0}' shows what uses it."},
     {"quota_nearly_full", kWarning,
      "Run 'firn quota set {0} SIZE', or free space. 'firn usage {0}' shows what uses it."},
-    {"objects_degraded", kWarning, "Bring back or replace the drives that are out. Repair then runs by itself."},
-    {"placement_at_risk", kWarning, "Bring all drives in and wait for the rebalance. If it is idle, add drives."},
-    {"metadata_degraded", kWarning,
-     "Bring back or replace the drives and nodes that are down. If all are up, wait for the copy, or free space."},
+    {"objects_degraded", kWarning, "Wait for the repair. 'firn status' shows its progress."},
+    {"placement_at_risk", kWarning, "Wait for the rebalance. If it is idle, add drives."},
+    {"metadata_degraded", kWarning, "Wait for the copy. If this lasts, the node's log has the cause."},
+    {"metadata_misplaced", kWarning, "Wait for the move. If this lasts, the node's log has the cause."},
+    {"metadata_less_redundant", kWarning,
+     "Grow to five nodes with at least two drives each, or choose less parity with 'firn erasure plan'."},
     {"reconciliation_pending", kWarning, "Bring back all drives and nodes, or replace those that will not return."},
     {"recovery_unfinished", kWarning, "Check the recovered data, then run 'firn recover --finish'."},
     {"repair_failing", kWarning, "Read the cause in the server log, and run 'firn verify'."},

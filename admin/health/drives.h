@@ -1,5 +1,6 @@
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "firn/volume/cluster_map.h"
@@ -11,8 +12,13 @@ namespace firn::server::health {
 /// This node's drives, for its report.
 std::vector<NodeReport::Drive> report_drives(const Node& node);
 
-/// A drive of any node. `why` is empty if and only if it is in and has not failed. The path is empty if it is unknown.
-NodeReport::Drive describe_drive(const Context& context, const PeerReports& peers, const volume::DriveEntry& drive);
+struct DescribedDrive {
+  std::string path;         ///< Empty if it is unknown.
+  std::string why;          ///< Empty if and only if it is in and has not failed.
+  std::string remedy = {};  ///< Empty if the drive must be brought back or replaced.
+};
+/// A drive of any node.
+DescribedDrive describe_drive(const Context& context, const PeerReports& peers, const volume::DriveEntry& drive);
 
 void check_drives(const Context& context, const PeerReports& peers, Findings& findings);
 

@@ -38,6 +38,12 @@ void Findings::add(Code code, std::string subject, std::string message, std::opt
   problems_.push_back(make_problem(code.row(), std::move(subject), std::move(message), start_ms));
 }
 
+void Findings::add_with_remedy(Code code, std::string subject, std::string message, std::string remedy) {
+  const std::size_t before = problems_.size();
+  add(code, std::move(subject), std::move(message));
+  if (problems_.size() > before) problems_.back().remedy = std::move(remedy);
+}
+
 std::vector<Problem> Findings::take(const std::vector<Problem>& earlier) {
   for (const auto& [code, count] : std::exchange(counts_, {})) {
     if (count <= kListedMax) continue;

@@ -31,6 +31,8 @@ class Findings {
 
   /// `message` is one sentence; its full stop is added. Without `since_ms`, the problem began when it was first found.
   void add(Code code, std::string subject, std::string message, std::optional<UnixMs> since_ms = {});
+  /// For a problem that the usual remedy of its code does not end.
+  void add_with_remedy(Code code, std::string subject, std::string message, std::string remedy);
   /// Problems that are also in `earlier` keep their start.
   std::vector<Problem> take(const std::vector<Problem>& earlier);
 

@@ -12,9 +12,13 @@
 
 #include "firn/base/time_formats.h"
 #include "firn/base/wait_on.h"
+#include "firn/cluster/health/availability.h"
 #include "firn/node/cluster.h"
 #include "firn/node/node.h"
+#include "firn/placement/map_lookup.h"
+#include "health/causes.h"
 #include "health/drives.h"
+#include "health/metadata.h"
 #include "health/storage.h"
 #include "route.h"
 
@@ -40,6 +44,20 @@ const Problem* find_problem(const std::vector<Problem>& problems, Code code, std
   const auto found = std::ranges::find_if(
       problems, [&](const Problem& each) { return each.code == code.row().name && each.subject == subject; });
   return found == problems.end() ? nullptr : &*found;
+}
+
+std::string node_subject(NodeId node) { return node.value == 0 ? "" : std::to_string(node.value); }
+
+bool reaches_majority(metadata::Node& metadata, const std::vector<Problem>& problems) {
+  return std::ranges::all_of(metadata.groups(), [&problems](const metadata::Node* group) {
+    const auto members = group->members();
+    NodeSet down;
+    for (const auto& member : members) {
+      const std::string subject = node_subject(member.node);
+      if (find_problem(problems, "node_unreachable", subject) != nullptr) down.insert(member.node);
+    }
+    return has_voter_majority(members, down);
+  });
 }
 
 /// Shorter subjects come first, which puts numbers in order.
@@ -160,9 +178,12 @@ std::vector<Problem> Monitor::list(bool requested) {
   Findings findings;
   check_redundancy(context_, counts_, findings);
   check_drives(context_, peers_, findings);
+  check_cluster_metadata(context_, peers_, findings);
+  const bool led = has_leader(context_.node);
   std::vector<Problem> problems;
   for (const Slot& slot : slots_) {
     problems.insert(problems.end(), slot.problems.begin(), slot.problems.end());
+    if (slot.check->reads_metadata && !led) continue;  // `metadata_no_leader` says so for all of them.
     const bool outdated = !slot.finished || (requested && now > *slot.finished + kResultAgeMax);
     const bool late = slot.running_since && (outdated || now > *slot.running_since + kCheckTimeout);
     if (slot.failure.empty() && !late) continue;
@@ -186,17 +207,23 @@ std::vector<Problem> Monitor::list(bool requested) {
 }
 
 void Monitor::describe(boost::json::object& status) {
-  boost::json::array rows;
   const std::vector<Problem> problems = list(true);
-  for (const Problem& problem : problems) rows.push_back(to_json(problem));
-  status["problems"] = std::move(rows);
   const auto map = context_.node.services().volumes.map();
+  Circumstances circumstances{.unreadable_objects_can_return = counts_ && counts_->unreadable > counts_->lost};
+  if (const Cluster* const cluster = context_.node.cluster()) {
+    circumstances.own_node = node_subject(cluster->own());
+    circumstances.reaches_majority = reaches_majority(context_.node.services().metadata_node, problems);
+  }
+  for (const auto& [index, drive] : map->drives) {
+    circumstances.node_of_drive[std::to_string(drive_number(index))] = node_subject(node_of(drive.domain));
+  }
+  status["problems"] = explain(problems, circumstances);
   for (auto& each : status.at("drives").as_array()) {
     auto& row = each.as_object();
     const auto number = row.at("drive").to_number<std::uint64_t>();
     const auto entry = map->drives.find(drive_index(number));
     if (entry == map->drives.end()) continue;
-    const NodeReport::Drive drive = describe_drive(context_, peers_, entry->second);
+    const DescribedDrive drive = describe_drive(context_, peers_, entry->second);
     if (row.at("path").as_string().empty()) row["path"] = drive.path;
     if (!drive.why.empty()) row["why"] = drive.why;
     if (const Problem* const out = find_problem(problems, "drive_out", std::to_string(number))) {

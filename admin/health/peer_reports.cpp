@@ -8,11 +8,13 @@ namespace firn::server::health {
 
 void PeerReports::update(const std::map<NodeId, Result<Hello>>& heartbeats) {
   std::erase_if(reports_, [&](const auto& each) { return !heartbeats.contains(each.first); });
+  stale_.clear();
   for (const auto& [node, heartbeat] : heartbeats) {
     NodeReport& report = reports_[node];
     report.problems.clear();
     for (NodeReport::Drive& drive : report.drives) drive.why.clear();
     if (!heartbeat) continue;
+    if (heartbeat->stale) stale_.insert(node);
     if (const auto& received = heartbeat->report) report = *received;
   }
 }

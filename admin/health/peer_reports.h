@@ -1,6 +1,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <vector>
 
 #include "firn/cluster/membership/hello.h"
@@ -17,8 +18,10 @@ class PeerReports {
   void merge_into(std::vector<Problem>& problems, NodeId own) const;
   /// Null if that node has never reported the drive.
   const NodeReport::Drive* find_drive(NodeId node, DriveIndex drive) const;
+  const std::set<NodeId>& stale_nodes() const { return stale_; }
 
  private:
+  std::set<NodeId> stale_;
   std::map<NodeId, NodeReport> reports_;
 };
 

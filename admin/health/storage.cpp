@@ -1,61 +1,69 @@
-// The checks of space, nodes, metadata and redundancy.
+// The checks of space, nodes and redundancy.
 #include "health/storage.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
-#include <optional>
 #include <set>
 
 #include "firn/cluster/recovery/state.h"
 #include "firn/node/background_jobs.h"
 #include "firn/node/cluster.h"
-#include "firn/node/drives/metadata_copies.h"
 #include "firn/node/node.h"
 #include "firn/placement/placement.h"
+#include "health/metadata.h"
 #include "route.h"
 
 namespace firn::server::health {
 namespace {
 
-/// Counts the sets that lose more shards than their parity when the `failures` fullest values of `place` fail.
+/// A compaction needs room for a second copy of what it rewrites, so the warning comes early.
+constexpr std::uint64_t kMetadataDriveFreePercent = 40;
+
+/// Whether the set loses more shards than its parity when the `failures` fullest values of `place` fail.
 template <class Place>
-std::size_t count_sets_at_risk(const volume::ClusterMap& map, std::size_t failures, Place place) {
-  return static_cast<std::size_t>(std::ranges::count_if(map.sets, [&](const auto& each) {
-    const volume::StripeSet& set = each.second;
-    std::map<std::string, unsigned> shards;
-    for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
-      const auto drive = map.drives.find(set.moves_from(static_cast<std::uint8_t>(shard)).value_or(set.members[shard]));
-      if (drive != map.drives.end()) ++shards[place(drive->second)];
-    }
-    std::multiset<unsigned, std::greater<>> fullest;
-    for (const auto& [name, count] : shards) fullest.insert(count);
-    unsigned lost = 0;
-    std::size_t failed = 0;
-    for (auto count = fullest.begin(); count != fullest.end() && failed < failures; ++count, ++failed) lost += *count;
-    return lost > set.shape.parity;
-  }));
+bool is_at_risk(const volume::ClusterMap& map, const volume::StripeSet& set, std::size_t failures, Place place) {
+  std::map<std::string, unsigned> shards;
+  for (std::size_t shard = 0; shard < set.members.size(); ++shard) {
+    const auto drive = map.drives.find(set.moves_from(static_cast<std::uint8_t>(shard)).value_or(set.members[shard]));
+    if (drive != map.drives.end()) ++shards[place(drive->second)];
+  }
+  std::multiset<unsigned, std::greater<>> fullest;
+  for (const auto& [name, count] : shards) fullest.insert(count);
+  unsigned lost = 0;
+  std::size_t failed = 0;
+  for (auto count = fullest.begin(); count != fullest.end() && failed < failures; ++count, ++failed) lost += *count;
+  return lost > set.shape.parity;
 }
 
-/// A failure is only considered if the store has enough drives, nodes or zones to tolerate it.
+/// A failure is only considered if the store has enough drives, nodes or zones to tolerate it. A set is judged by the
+/// coding that the store had when the set was made.
 void check_placement(const Context& context, const volume::ClusterMap& map, Findings& findings) {
-  const erasure::Shape shape = context.node.services().local_drives.plan().shape;
-  const auto report = [&](const char* subject, std::size_t sets, const std::string& loss) {
+  const erasure::Shape current = map.coding();
+  const auto report = [&](const char* subject, const std::string& loss, auto at_risk) {
+    const auto sets = std::ranges::count_if(map.sets, [&](const auto& each) {
+      return at_risk(each.second, each.second.superseded ? each.second.shape : current);
+    });
     if (sets == 0) return;
     findings.add("placement_at_risk", subject,
-                 fmt::format("{} would not survive the loss of {}", count_of(sets, "stripe set"), loss));
+                 fmt::format("{} would not survive the loss of {}",
+                             count_of(static_cast<std::uint64_t>(sets), "stripe set"), loss));
   };
-  if (map.drives.size() >= shape.total()) {
-    const auto drive_of = [](const volume::DriveEntry& drive) { return std::to_string(drive.index.value); };
-    report("drives", count_sets_at_risk(map, shape.parity, drive_of), count_of(shape.parity, "drive"));
-  }
+  const auto drives = std::ranges::count_if(map.drives, [](const auto& each) { return !each.second.for_metadata; });
+  const auto drive_of = [](const volume::DriveEntry& drive) { return std::to_string(drive.index.value); };
+  report("drives", count_of(current.parity, "drive"), [&](const volume::StripeSet& set, erasure::Shape coding) {
+    return drives >= coding.total() && is_at_risk(map, set, std::min(set.shape.parity, current.parity), drive_of);
+  });
   if (context.node.cluster() == nullptr) return;
   const auto check_domain = [&](const char* subject, std::string volume::DriveEntry::* domain, const char* loss) {
     std::set<std::string> all;
     for (const auto& [index, drive] : map.drives) all.insert(drive.*domain);
-    if (all.contains("") || !domains_suffice(all.size(), shape)) return;
-    report(subject, count_sets_at_risk(map, 1, std::mem_fn(domain)), loss);
+    if (all.contains("")) return;
+    report(subject, loss, [&](const volume::StripeSet& set, erasure::Shape coding) {
+      return domains_suffice(all.size(), coding) && is_at_risk(map, set, 1, std::mem_fn(domain));
+    });
   };
   check_domain("nodes", &volume::DriveEntry::domain, "a node");
   check_domain("zones", &volume::DriveEntry::zone, "a zone");
@@ -131,24 +139,24 @@ void check_slow_drives(const Context& context, Findings& findings) {
   }
 }
 
-void check_metadata_copies(const Context& context, const std::string& subject, Findings& findings) {
-  const NodeServices& services = context.node.services();
-  bool full = false, failed = false;
-  std::optional<MetadataCopies> fewest;
-  for (const auto* const group : services.metadata_node.groups()) {
-    const metadata::Node::Status status = group->status();
-    full |= status.short_of_space;
-    failed |= status.failed;
-    const MetadataCopies copies = count_metadata_copies(services, status);
-    if (!fewest || copies.present < fewest->present) fewest = copies;
-  }
-  const std::string name = "The metadata" + context.on_node();
-  if (full) findings.add("metadata_full", subject, name + " is out of space, and rejects requests that add data");
-  if (failed) findings.add("writes_rejected", subject, name + " has failed, and rejects changes until a restart");
-  if (fewest && fewest->is_degraded()) {
-    findings.add("metadata_degraded", subject,
-                 fmt::format("{} has {} of {} copies", name, fewest->present, fewest->wanted));
-  }
+/// The volume server's own figures cannot tell: its capacity shrinks as the metadata grows.
+Task<> check_metadata_drive_space(const Context& context, DriveIndex index, std::string directory, Findings& findings) {
+  const std::function<Result<std::filesystem::space_info>()> measure =
+      [directory]() -> Result<std::filesystem::space_info> {
+    std::error_code failure;
+    const auto space = std::filesystem::space(directory, failure);
+    if (failure) return error(Errc::io_error, directory + ": " + failure.message());
+    return space;
+  };
+  CO_TRY_LET(const auto space, co_await run_blocking(context.node.runtime(), measure));
+  const std::uint64_t usable = space.capacity - space.free + space.available;  // Without reserved blocks, as in df.
+  if (space.available >= usable / 100 * kMetadataDriveFreePercent) co_return Unit{};
+  const std::string number = std::to_string(drive_number(index));
+  findings.add_with_remedy("drive_nearly_full", number,
+                           fmt::format("Metadata drive {} ({}{}) is more than {} % full", number, directory,
+                                       context.on_node(), 100 - kMetadataDriveFreePercent),
+                           "Enlarge it, or lower --pack-after: it holds the small objects that are not packed yet.");
+  co_return Unit{};
 }
 
 }  // namespace
@@ -161,7 +169,8 @@ bool has_leader(const Node& node) {
 void check_redundancy(const Context& context, const Result<StatusMetrics::Counts>& counts, Findings& findings) {
   const auto map = context.node.services().volumes.map();
   if (!has_leader(context.node)) {
-    findings.add("metadata_no_leader", "", "Requests fail because the metadata has no leader");
+    findings.add("metadata_no_leader", "",
+                 "Requests fail because the metadata has no leader. Checks that read it wait for one");
   }
   if (!context.node.write_quorum() && !context.node.services().events.metadata_failed()) {
     findings.add("writes_rejected", "", "Writes are rejected because too many drives are out");
@@ -177,7 +186,7 @@ void check_redundancy(const Context& context, const Result<StatusMetrics::Counts
 Task<> check_node(const Context& context, Findings& findings) {
   Cluster* const cluster = context.node.cluster();
   const std::string subject = cluster == nullptr ? "" : std::to_string(cluster->own().value);
-  check_metadata_copies(context, subject, findings);
+  check_own_metadata(context, subject, findings);
   check_slow_drives(context, findings);
   if (context.node.state().keeps_orphans()) {
     findings.add("recovery_unfinished", "",
@@ -199,6 +208,10 @@ Task<> check_space(const Context& context, Findings& findings) {
   const auto drives = services.drives.local();
   for (const auto& [index, drive] : drives) {
     if (drive->fenced() || !services.volumes.map()->is_in(index)) continue;
+    if (services.drives.is_for_metadata(index)) {
+      CO_TRY(co_await check_metadata_drive_space(context, index, drive->directory(), findings));
+      continue;
+    }
     CO_TRY_LET(const volume::DriveUsage usage, co_await drive->usage());
     const std::string number = std::to_string(drive_number(index));
     const std::string name = fmt::format("Drive {} ({}{})", number, drive->directory(), context.on_node());

@@ -63,9 +63,11 @@ json::object security_settings(const Config& config) {
 json::object settings_of(const Config& config) {
   constexpr const char* kLevels[]{"trace", "debug", "info", "warn", "error", "off"};
   constexpr const char* kBackends[]{"auto", "io_uring", "threads"};
-  json::array drives;
+  json::array drives, metadata_drives;
   for (const auto& drive : config.drives) drives.emplace_back(drive.string());
+  for (const auto& drive : config.metadata_drives) metadata_drives.emplace_back(drive.string());
   json::object settings{{"drives", drives},
+                        {"metadata_drives", metadata_drives},
                         {"listen", config.listen_host + ":" + std::to_string(config.listen_port)},
                         {"server_url", origin_of(config.server_url)},
                         {"region", config.region},

@@ -6,7 +6,7 @@ namespace firn::server {
 
 Task<> add_drive(const RouteRequest& request, DriveChanges& drives) {
   CO_TRY_LET(auto directory, absolute_path(request, "path"));
-  co_return co_await drives.add(std::move(directory));
+  co_return co_await drives.add(std::move(directory), request.http.parameter("metadata") == "1");
 }
 
 Task<> replace_drive(const RouteRequest& request, DriveChanges& drives) {

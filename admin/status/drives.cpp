@@ -100,6 +100,7 @@ Task<boost::json::array> drives_status(const NodeServices& node) {
       CO_TRY_LET(json, co_await drive_status(node, *place, map->is_in(index), to_string(entry.uuid)));
     }
     if (const NodeId owner = node_of(entry.domain); owner.value != 0) json["node"] = owner.value;
+    if (entry.for_metadata) json["for_metadata"] = true;
     drives.push_back(std::move(json));
   }
   co_return drives;

@@ -11,6 +11,7 @@ namespace firn::server {
 namespace {
 
 void add_process(boost::json::value& node, const Hello& heartbeat) {
+  if (heartbeat.stale) node.as_object()["stale"] = true;
   if (heartbeat.version.empty()) return;
   node.as_object()["version"] = heartbeat.version;
   node.as_object()["uptime_seconds"] = heartbeat.uptime_seconds;

@@ -48,7 +48,8 @@ Room room_now(const metadata::MapRecord& map, const boost::json::array& drives) 
   Room now;
   for (const auto& each : drives) {
     const auto& drive = each.as_object();
-    if (!drive.at("leaving").as_bool()) now.capacity_bytes += number_in(drive, "capacity_bytes");
+    if (!flag_in(drive, "leaving") && !flag_in(drive, "for_metadata"))
+      now.capacity_bytes += number_in(drive, "capacity_bytes");
   }
   const double usable = static_cast<double>(known.usable_bytes) / static_cast<double>(known.capacity_bytes);
   now.usable_bytes = static_cast<std::uint64_t>(static_cast<double>(now.capacity_bytes) * usable);
@@ -94,7 +95,7 @@ boost::json::object rebalance_status(Node& node, const std::map<NodeId, Result<H
                              {"sets_on_a_node", progress.sets_on_a_node},
                              {"sets_in_a_zone", progress.sets_in_a_zone},
                              {"zones", zones},
-                             {"zones_suffice", domains_suffice(zones, node.services().local_drives.plan().shape)},
+                             {"zones_suffice", domains_suffice(zones, shape_of(map))},
                              {"nodes_without_zone", std::move(without_zone)},
                              {"bytes_left", bytes},
                              {"gives_up_after_seconds", rebuild.blocked_by.empty() ? rebuild.after.count() : 0},

@@ -11,7 +11,7 @@
 #include "route.h"
 #include "status/drives.h"
 #include "status/membership.h"
-#include "status/narrow_sets.h"
+#include "status/other_codings.h"
 #include "status/rebalance.h"
 #include "status/repair.h"
 
@@ -50,12 +50,12 @@ Task<boost::json::object> node_status(Node& node, health::Monitor& health) {
     heartbeats = co_await node.cluster()->heartbeats().ask_all(true);
     health.set_reports(heartbeats);
     growth = rebalance_status(node, heartbeats, drives);
-    if (counted) co_await add_narrow_sets(services.metadata, services.keeper.current(), *growth);
+    if (counted) co_await add_other_codings(services.metadata, services.keeper.current(), *growth);
   }
   if (counted) add_missing_shards(drives, counted->owed);
   const bool room = has_room(*map, full_drives(drives));
   boost::json::object status{{"cluster", to_string(map->cluster)},
-                             {"erasure", config::to_string(services.local_drives.plan().shape)},
+                             {"erasure", config::to_string(map->coding())},
                              {"map_version", map->version},
                              {"write_quorum", node.ready() && node.write_quorum()},
                              {"room", room},

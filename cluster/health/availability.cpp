@@ -27,8 +27,9 @@ bool has_read_quorum(const metadata::MapRecord& map) {
 bool has_write_quorum(const metadata::MapRecord& map, std::uint32_t feature_level) {
   if (spans_nodes(map) && shape_for_outage(map, {}, feature_level)) return true;
   const auto volumes = to_cluster_map(map);
-  return std::ranges::any_of(volumes.sets,
-                             [&volumes](const auto& set) { return write_quorum(volumes, set.second).reachable(); });
+  return std::ranges::any_of(volumes.sets, [&volumes](const auto& set) {
+    return !set.second.superseded && write_quorum(volumes, set.second).reachable();
+  });
 }
 
 bool has_voter_majority(const std::vector<metadata::Node::Member>& members, const NodeSet& down) {
@@ -42,6 +43,7 @@ unsigned write_quorum_shards(const metadata::MapRecord& map) {
   const auto volumes = to_cluster_map(map);
   unsigned shards = 0;
   for (const auto& [id, set] : volumes.sets) {
+    if (set.superseded) continue;
     shards = std::max({shards, set.shape.data + 1U, set.open ? write_quorum(volumes, set).required : 0U});
   }
   return shards;

@@ -19,7 +19,7 @@ RebuildForecast forecast_rebuild(const metadata::MapRecord& map, Absences::Patie
   RebuildForecast forecast;
   std::set<DriveIndex> out;
   for (const auto& drive : map.drives) {
-    const bool waited_for = drive.uuid != Uuid{} && (!drive.leaving || places_on(map, drive.index) > 0);
+    const bool waited_for = drive.uuid != Uuid{} && (drive.takes_shards() || places_on(map, drive.index) > 0);
     if (!drive.out || !waited_for) continue;
     out.insert(drive.index);
     forecast.after = std::max(forecast.after, ceil<seconds>(absences.given_up_at(drive.index) - kStart));

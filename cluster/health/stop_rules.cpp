@@ -72,7 +72,7 @@ bool StopCheck::has_room_without(const NodeSet& nodes) const {
   metadata::MapRecord map = without_nodes(state_.map, nodes);
   std::size_t online = 0, full = 0;
   for (auto& drive : map.drives) {
-    if (drive.out) continue;
+    if (drive.out || drive.for_metadata) continue;
     ++online;
     drive.out = state_.full.contains(drive.index);
     full += drive.out ? 1 : 0;

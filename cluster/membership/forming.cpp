@@ -114,8 +114,9 @@ Result<FormingStep> begin(const Newcomer& self, const Answers& answers) {
 Result<FormingStep> join(const Newcomer& self, const Hello& peer) {
   if (!peer.shape) return wait_for(node_name(peer.node) + " does not know the cluster's erasure coding yet");
   if (self.shape && *self.shape != *peer.shape) {
-    return refusal("--erasure " + config::to_string(*self.shape) + ": the cluster has " +
-                   config::to_string(*peer.shape) + ", which is fixed");
+    return refusal("--erasure " + config::to_string(*self.shape) + ": the cluster was created with " +
+                   config::to_string(*peer.shape) +
+                   ", which is fixed. Leave --erasure out, also after `firn erasure set`");
   }
   if (peer.metadata_groups != self.metadata_groups) {
     return refusal("--metadata-groups " + std::to_string(self.metadata_groups) + ": the cluster has " +

@@ -45,6 +45,7 @@ constexpr Field<Hello::Drive> kDriveFields[]{
     field<&Hello::Drive::well>("well", required),
     field<&Hello::Drive::capacity_bytes, NonNegative>("capacity_bytes", optional),
     field<&Hello::Drive::keeps_metadata>("keeps_metadata", optional),
+    field<&Hello::Drive::for_metadata>("for_metadata", if_set),
 };
 
 constexpr Field<DriveCondition> kConditionFields[]{
@@ -114,6 +115,7 @@ constexpr Field<Hello> kHeartbeatFields[]{
     field<&Hello::recovered>("recovered", if_set),
     field<&Hello::conflicts>("conflicts", if_set),
     field<&Hello::unsettled>("unsettled", if_set),
+    field<&Hello::stale>("stale", if_set),
     field<&Hello::closed_drives>("closed_drives", if_set),
     field<&Hello::busy>("busy", if_set),
     field<&Hello::wants_report>("wants_report", if_set),

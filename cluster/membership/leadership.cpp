@@ -82,7 +82,8 @@ Task<> Leadership::close_drives(std::set<DriveIndex> closed) {
   if (!closed.empty()) {
     CO_TRY(co_await parts_.keeper.change([&closed](MapChange& change) {
       const auto& drives = change.map().drives;
-      const auto drives_in = std::ranges::count(drives, false, &metadata::DriveRecord::out);
+      const auto drives_in =
+          std::ranges::count_if(drives, [](const auto& drive) { return !drive.out && !drive.for_metadata; });
       if (!is_minority(closed.size(), static_cast<std::size_t>(drives_in))) return;
       std::set<DriveIndex> without = closed;
       for (const auto& drive : drives) {
@@ -113,6 +114,7 @@ Task<> Leadership::carry_out(const Liveness::Changes& changes) {
   CO_TRY(co_await parts_.keeper.change([&changes](MapChange& change) {
     for (const auto& [drive, bytes] : changes.capacities) change.set_capacity(drive, bytes);
     for (const auto& [node, zone] : changes.zones) change.set_zone(node, zone);
+    for (const auto& [drive, role] : changes.for_metadata) change.set_for_metadata(drive, role);
     for (const auto drive : changes.out) change.put_out(drive);
     for (const auto drive : changes.in) change.put_in(drive);
     for (const auto drive : changes.closing) change.set_closing(drive, true);

@@ -146,6 +146,8 @@ Liveness::Changes Liveness::changes(const metadata::MapRecord& map, Time now) co
     const std::uint64_t capacity = in ? noted_capacity(drive.capacity_bytes, said->capacity_bytes) : 0;
     const bool is_deferred = now < resizing_until_ && drive.capacity_bytes != 0;
     if (in && capacity != drive.capacity_bytes && !is_deferred) changes.capacities.emplace_back(drive.index, capacity);
+    if (in && said->for_metadata != drive.for_metadata)
+      changes.for_metadata.emplace_back(drive.index, said->for_metadata);
     if (in && drive.out && last->state != NodeState::closing && may_return(node, now))
       changes.in.push_back(drive.index);
     if (!in && !drive.out) changes.out.push_back(drive.index);
@@ -164,7 +166,8 @@ std::set<DriveIndex> Liveness::closed_drives(const metadata::MapRecord& map) con
     const auto node = nodes_.find(node_of(drive.domain));
     const bool is_known = node != nodes_.end() && node->second.last;
     const Hello::Drive* const reported = is_known ? find_well(*node->second.last, drive) : nullptr;
-    drives_in[drive.index] = reported == nullptr ? DriveCondition{} : reported->condition;
+    const DriveCondition condition = reported == nullptr ? DriveCondition{} : reported->condition;
+    if (is_compared(condition, drive.for_metadata)) drives_in[drive.index] = condition;
   }
   return drives_to_close(drives_in);
 }

@@ -1,6 +1,7 @@
 #include "map_startup.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -24,7 +25,13 @@ Task<metadata::MapRecord> read_or_create_map(const NodeServices& node) {
   if (drives.size() != plan.drives) co_return refusal("the first start was interrupted: start again with all drives");
   std::vector<Uuid> uuids;
   for (const auto& [index, drive] : drives) uuids.push_back(drive->identity().drive);
-  auto first = first_map(plan.cluster, uuids, plan.shape);
+  const auto metadata_drives = std::ranges::count(plan.places, true, &DrivePlan::Place::for_metadata);
+  const auto first_of_them = plan.places.end() - metadata_drives;
+  if (plan.shape.total() > first_of_them - plan.places.begin() ||
+      !std::all_of(first_of_them, plan.places.end(), std::mem_fn(&DrivePlan::Place::for_metadata))) {
+    co_return refusal("the first start was interrupted: start again with the same --drives and --metadata-drives");
+  }
+  auto first = first_map(plan.cluster, uuids, plan.shape, static_cast<std::size_t>(metadata_drives));
   CO_TRY(co_await node.metadata_node.raise_level());  // A new store begins at the newest feature level.
   CO_TRY(co_await node.metadata.put_cluster_map(first));
   co_return first;
@@ -94,7 +101,7 @@ Task<PendingDrives> start_cluster_map(const NodeServices& node) {
   CO_TRY_LET(const auto map, co_await until_led<metadata::MapRecord>(read_map, closing));
   CO_TRY(check_ownership(node, map));
   PendingDrives pending;
-  pending.assigned = node.local_drives.assign_unplaced(drives_of_node(map, node.cluster->own()));
+  pending.assigned = node.local_drives.assign_unplaced(drives_of_node(map, node.cluster->own()), map);
   const auto find = [&] { return find_replacements(node, map); };
   CO_TRY_LET(pending.replaced, co_await until_led<Indexes>(find, closing));
   for (const auto index : pending.replaced) node.drives.set_replacing(index, true);

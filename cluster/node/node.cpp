@@ -159,6 +159,7 @@ Result<> Node::open_drives_and_metadata() {
   auto opening = begin_on(runtime_.io(0), local_drives_.open_all());
   if (full) opening.wait();
   auto options = metadata_options(plan, options_);
+  options.is_preferred = [this](DriveIndex drive) { return drives_.is_for_metadata(drive); };
   auto metadata = cluster_ ? metadata::Node::open_cluster(runtime_, cluster_->node_options(std::move(options)),
                                                           events_.metadata_events())
                            : metadata::Node::open(runtime_, std::move(options), events_.metadata_events());

@@ -58,6 +58,7 @@ void Peers::describe(Hello& heartbeat) const {
     heartbeat.closed_drives.emplace(closed.begin(), closed.end());
   }
   heartbeat.history = node_.metadata_node.history();
+  heartbeat.stale = has_stale_metadata(node_);
   heartbeat.writes_since = volumes_.oldest_write();
   for (const auto& peer : node_.cluster->shards().peers()) {
     if (!peer.reachable) heartbeat.unreached.push_back(peer.node);

@@ -27,4 +27,9 @@ Task<> check_reconciled(const NodeServices& node) {
   co_return denial("The metadata is not reconciled with the drives yet. Run firn status to see why.");
 }
 
+bool has_stale_metadata(const NodeServices& node) {
+  const auto is_stale = [](const metadata::Node* group) { return group->status().stale; };
+  return node.events.metadata_failed() && std::ranges::any_of(node.metadata_node.groups(), is_stale);
+}
+
 }  // namespace firn::server

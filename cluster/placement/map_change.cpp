@@ -24,7 +24,7 @@ bool has_member(const metadata::SetRecord& set, DriveIndex drive) {
 }
 
 std::vector<PlacementDrive> living_drives(std::vector<metadata::DriveRecord> drives) {
-  std::erase_if(drives, [](const auto& drive) { return drive.out || drive.leaving; });
+  std::erase_if(drives, [](const auto& drive) { return drive.out || !drive.takes_shards(); });
   return placement_drives(drives);
 }
 
@@ -56,10 +56,15 @@ Width narrower(const Width& a, const Width& b) {
   return {std::min(a.zones, b.zones), std::min(a.domains, b.domains), std::min(a.drives, b.drives)};
 }
 
+std::ptrdiff_t count_regular_sets(const metadata::MapRecord& map) {
+  return std::ranges::count_if(map.sets,
+                               [&map](const auto& set) { return !set.stopgap && shape_of(set) == shape_of(map); });
+}
+
 Width common_width(const metadata::MapRecord& record, const volume::ClusterMap& map) {
   Width common;
   for (const auto& set : record.sets) {
-    if (set.stopgap) continue;
+    if (set.stopgap || shape_of(set) != shape_of(record)) continue;
     const Width width = width_of(map, *map.find_set(set.id));
     common = narrower(common, width);
   }
@@ -82,16 +87,16 @@ std::vector<PlacementDrive> living_without(const metadata::MapRecord& map, const
 
 std::vector<PlacementDrive> placement_drives(const std::vector<metadata::DriveRecord>& drives) {
   const bool sizes =
-      std::ranges::all_of(drives, [](const auto& drive) { return drive.leaving || drive.capacity_bytes > 0; });
+      std::ranges::all_of(drives, [](const auto& drive) { return !drive.takes_shards() || drive.capacity_bytes > 0; });
   const bool zones =
-      std::ranges::any_of(drives, [](const auto& drive) { return !drive.leaving && !drive.zone.empty(); });
+      std::ranges::any_of(drives, [](const auto& drive) { return drive.takes_shards() && !drive.zone.empty(); });
   std::vector<PlacementDrive> all;
   for (const auto& drive : drives) {
-    if (zones && drive.zone.empty() && !drive.leaving) continue;
+    if (zones && drive.zone.empty() && drive.takes_shards()) continue;
     all.push_back({.index = drive.index,
                    .domain = drive.domain,
-                   .weight = sizes && !drive.leaving ? static_cast<double>(drive.capacity_bytes) : 1,
-                   .leaving = drive.leaving,
+                   .weight = sizes && drive.takes_shards() ? static_cast<double>(drive.capacity_bytes) : 1,
+                   .leaving = !drive.takes_shards(),
                    .zone = drive.zone});
   }
   return all;
@@ -111,19 +116,25 @@ volume::ClusterMap to_cluster_map(const metadata::MapRecord& record) {
   volume::ClusterMap map{.version = record.version, .cluster = record.cluster};
   for (const auto& drive : record.drives) {
     const auto state = drive.out ? volume::DriveState::out : volume::DriveState::in;
-    map.drives.emplace(drive.index,
-                       volume::DriveEntry{drive.index, drive.uuid, drive.domain, state, drive.zone, drive.closing});
+    map.drives.emplace(drive.index, volume::DriveEntry{drive.index, drive.uuid, drive.domain, state, drive.zone,
+                                                       drive.closing, drive.for_metadata});
   }
-  for (const auto& set : record.sets) map.sets.emplace(set.id, to_stripe_set(set));
+  for (const auto& set : record.sets) {
+    map.sets.emplace(set.id, to_stripe_set(set)).first->second.superseded = is_superseded(record, set);
+  }
+  if (record.data_shards != 0) map.changed_coding = shape_of(record);
   return map;
 }
 
-metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape) {
-  FIRN_ASSERT(shape.total() <= drives.size());
+metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape,
+                              std::size_t metadata_drives) {
+  FIRN_ASSERT(shape.total() + metadata_drives <= drives.size());
   metadata::MapRecord map{.version = 1, .cluster = cluster};
-  const auto count = static_cast<std::uint16_t>(drives.size());
-  for (std::uint16_t i = 0; i < count; ++i) {
-    map.drives.push_back({DriveIndex{i}, drives[i], drive_domain_name(DriveIndex{i}), false});
+  const auto count = static_cast<std::uint16_t>(drives.size() - metadata_drives);
+  for (std::size_t i = 0; i < drives.size(); ++i) {
+    const DriveIndex index{static_cast<std::uint16_t>(i)};
+    map.drives.push_back(
+        {.index = index, .uuid = drives[i], .domain = drive_domain_name(index), .for_metadata = i >= count});
   }
   for (std::uint32_t first = 0; first < kSetsPerDrive * count; ++first) {
     metadata::SetRecord set{SetId{first + 1}, SetEpoch{1}, shape.data, shape.parity, {}, true};
@@ -138,7 +149,8 @@ metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& driv
 metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRecord> drives, erasure::Shape shape) {
   metadata::MapRecord map{.version = 1, .cluster = cluster, .drives = std::move(drives)};
   SetId id{0};
-  for (auto& members : deal_sets(living_drives(map.drives), shape, sets_for(map.drives.size()), seed_of(cluster))) {
+  const auto living = living_drives(map.drives);
+  for (auto& members : deal_sets(living, shape, sets_for(living.size()), seed_of(cluster))) {
     ++id.value;
     map.sets.push_back({id, SetEpoch{1}, shape.data, shape.parity, std::move(members), true});
   }
@@ -147,7 +159,20 @@ metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRe
 
 erasure::Shape shape_of(const metadata::SetRecord& set) { return {set.data_shards, set.parity_shards}; }
 
-erasure::Shape shape_of(const metadata::MapRecord& map) { return shape_of(map.sets.front()); }
+erasure::Shape shape_of(const metadata::MapRecord& map) {
+  return map.data_shards == 0 ? shape_of(map.sets.front()) : erasure::Shape{map.data_shards, map.parity_shards};
+}
+
+bool is_superseded(const metadata::MapRecord& map, const metadata::SetRecord& set) {
+  return shape_of(set) != shape_of(map) && shape_of(set) != narrow_shape(shape_of(map));
+}
+
+std::size_t missing_sets(const metadata::MapRecord& map) {
+  const auto drives =
+      std::ranges::count_if(map.drives, [](const auto& drive) { return drive.takes_shards() && !drive.out; });
+  const std::size_t wanted = sets_for(static_cast<std::size_t>(drives));
+  return wanted - std::min(wanted, static_cast<std::size_t>(count_regular_sets(map)));
+}
 
 std::optional<erasure::Shape> shape_for_outage(const metadata::MapRecord& map, const std::set<DriveIndex>& without,
                                                std::uint32_t feature_level) {
@@ -212,6 +237,14 @@ void MapChange::set_zone(NodeId node, const std::string& zone) {
   }
 }
 
+void MapChange::set_for_metadata(DriveIndex drive, bool for_metadata) {
+  auto* record = find(drive);
+  if (record == nullptr || record->for_metadata == for_metadata) return;
+  if (feature_level_ < metadata::kLevelOfMetadataDrives) return;
+  record->for_metadata = for_metadata;
+  map_changed_ = true;
+}
+
 void MapChange::replace(DriveIndex drive, const Uuid& uuid) {
   auto* record = find(drive);
   if (record == nullptr || record->uuid == uuid) return;
@@ -252,7 +285,7 @@ void MapChange::give_places_back() {
     if (!set.stopgap) continue;
     for (const auto& move : set.moves) {
       const auto* from = find_drive(map_, move.from);
-      if (move.done || !returned_.contains(move.from) || from->out || from->closing || from->leaving) continue;
+      if (move.done || !returned_.contains(move.from) || from->out || from->closing || !from->takes_shards()) continue;
       const auto now = to_stripe_set(*find_set(map_, set.id));
       auto back = now;
       back.members[move.shard] = move.from;
@@ -284,14 +317,14 @@ bool MapChange::open_or_form_sets(const std::set<DriveIndex>& without) {
 
 /// With nodes of unequal size, only a few sets may avoid a node that is down. All writes would go to their drives.
 bool MapChange::few_are_open() const {
-  const auto wide = std::ranges::count(map_.sets, false, &metadata::SetRecord::stopgap);
+  const auto wide = count_regular_sets(map_);
   return spans_nodes(map_) &&
          std::ranges::count(map_.sets, true, &metadata::SetRecord::open) < std::min(wide, kOpenSetsMin);
 }
 
 /// A narrow set costs more space, so it serves only where the cluster's own coding does not fit.
 bool MapChange::may_serve(const metadata::SetRecord& set, const std::optional<erasure::Shape>& fitting) const {
-  return shape_of(set) == shape_of(map_) || fitting != shape_of(map_);
+  return shape_of(set) == shape_of(map_) || (fitting != shape_of(map_) && !is_superseded(map_, set));
 }
 
 bool MapChange::open_best_sets(const std::set<DriveIndex>& without) {
@@ -394,7 +427,8 @@ bool MapChange::form_sets(const std::set<DriveIndex>& without, const std::functi
 /// The map is one row, and sets are never removed. The limit is exhausted only if moves stay unfinished over many
 /// outages.
 std::size_t MapChange::room_for_stopgaps() const {
-  const auto formed = static_cast<std::size_t>(std::ranges::count(map_.sets, true, &metadata::SetRecord::stopgap));
+  const auto formed = static_cast<std::size_t>(
+      std::ranges::count_if(map_.sets, [this](const auto& set) { return set.stopgap && !is_superseded(map_, set); }));
   const std::size_t most = sets_for(map_.drives.size());
   return most > formed ? most - formed : 0;
 }

@@ -95,10 +95,18 @@ void MapChange::set_leaving(DriveIndex drive, bool leaving) {
 
 void MapChange::add_sets(std::size_t count) {
   auto drives = map_.drives;
-  std::erase_if(drives, [](const auto& drive) { return drive.leaving || drive.uuid == Uuid{}; });
+  std::erase_if(drives, [](const auto& drive) { return !drive.takes_shards() || drive.uuid == Uuid{}; });
   if (count == 0 || map_.sets.empty() || drives.empty()) return;
   append_sets(placement_drives(drives), shape_of(map_), count, false);
   map_changed_ = true;
+}
+
+void MapChange::set_coding(erasure::Shape shape) {
+  if (shape == shape_of(map_)) return;
+  map_.data_shards = shape.data;
+  map_.parity_shards = shape.parity;
+  map_changed_ = true;
+  add_sets(missing_sets(map_));
 }
 
 void MapChange::add_node(const metadata::NodeRecord& node, std::size_t drives) {

@@ -94,7 +94,7 @@ bool spans_nodes(const metadata::MapRecord& map) {
 std::set<std::string> zones_of(const metadata::MapRecord& map) {
   std::set<std::string> zones;
   for (const auto& drive : map.drives) {
-    if (!drive.leaving && !drive.zone.empty()) zones.insert(drive.zone);
+    if (drive.takes_shards() && !drive.zone.empty()) zones.insert(drive.zone);
   }
   return zones;
 }

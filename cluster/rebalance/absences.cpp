@@ -30,7 +30,7 @@ Absences::Time Absences::given_up_at(DriveIndex drive) const {
 std::set<DriveIndex> Absences::lost(const metadata::MapRecord& map, Time now) const {
   std::set<DriveIndex> lost;
   for (const auto& drive : map.drives) {
-    const bool waited_for = drive.out && !drive.leaving && drive.uuid != Uuid{};
+    const bool waited_for = drive.out && drive.takes_shards() && drive.uuid != Uuid{};
     if (waited_for && given_up_at(drive.index) <= now) lost.insert(drive.index);
   }
   return lost;

@@ -5,6 +5,7 @@
 #include <set>
 #include <tuple>
 
+#include "firn/config/config.h"
 #include "firn/placement/map_change.h"
 #include "firn/placement/placement.h"
 
@@ -16,7 +17,9 @@ constexpr std::size_t kMovesPerDrive = 4;
 /// Far more than begin at once, far fewer than a plan for thousands of drives would have.
 constexpr std::size_t kPlanned = 256;
 
-bool takes_part(const metadata::DriveRecord& drive) { return drive.uuid != Uuid{} && (!drive.out || drive.leaving); }
+bool takes_part(const metadata::DriveRecord& drive) {
+  return drive.uuid != Uuid{} && (!drive.out || !drive.takes_shards());
+}
 
 std::vector<PlacementDrive> balance_drives(const metadata::MapRecord& map, const std::set<DriveIndex>& closed) {
   auto drives = map.drives;
@@ -123,15 +126,19 @@ std::size_t nodes_that_stay(const metadata::MapRecord& map, const std::vector<Dr
   const bool zones = has_zones(map);
   std::set<std::string_view> nodes;
   for (const auto& drive : map.drives) {
-    const bool goes = drive.leaving || std::ranges::find(leaving, drive.index) != leaving.end();
+    const bool goes = !drive.takes_shards() || std::ranges::find(leaving, drive.index) != leaving.end();
     if (!goes && !drive.out && (!zones || !drive.zone.empty())) nodes.insert(drive.domain);
   }
   return nodes.size();
 }
 
-/// Counts the sets with more than m shards in one domain or zone. A moving shard counts at its source.
+/// Counts the sets with more than m shards in one domain or zone. A moving shard counts at its source. An earlier
+/// coding that needs more of these places than there are is left out, because no rebalance can help it.
 std::size_t sets_in_one(const metadata::MapRecord& map, std::string metadata::DriveRecord::* place) {
+  std::set<std::string_view> places;
+  for (const auto& drive : map.drives) places.insert(drive.*place);
   return static_cast<std::size_t>(std::ranges::count_if(map.sets, [&](const metadata::SetRecord& set) {
+    if (shape_of(set) != shape_of(map) && !set.stopgap && !domains_suffice(places.size(), shape_of(set))) return false;
     auto holders = set.members;
     for (const auto& move : set.moves) {
       if (!move.done) holders[move.shard] = move.from;
@@ -148,7 +155,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
                             const std::set<DriveIndex>& closed) {
   GrowthStep step;
   const bool waits = std::ranges::any_of(map.drives, [](const auto& drive) {
-    return drive.closing || (drive.out && !drive.leaving && drive.uuid != Uuid{});
+    return drive.closing || (drive.out && drive.takes_shards() && drive.uuid != Uuid{});
   });
   if (waits || map.sets.empty()) return step;
   std::set<SetId> busy = held;
@@ -165,11 +172,7 @@ GrowthStep next_growth_step(const metadata::MapRecord& map, const std::set<SetId
   if (!busy.empty() || !step.begin.empty() || !step.give_up.empty()) return step;
   // A newly converted node waits for the others: sets placed only on it would all have to move.
   if (!domains_suffice(nodes_that_stay(map, {}), shape_of(map))) return step;
-  const auto staying = static_cast<std::size_t>(
-      std::ranges::count_if(map.drives, [](const auto& drive) { return !drive.leaving && !drive.out; }));
-  const auto wide =
-      static_cast<std::size_t>(std::ranges::count_if(map.sets, [](const auto& set) { return !set.stopgap; }));
-  if (wide < sets_for(staying)) step.add_sets = sets_for(staying) - wide;
+  step.add_sets = missing_sets(map);
   return step;
 }
 
@@ -211,7 +214,7 @@ std::vector<NodeId> nodes_without_zone(const metadata::MapRecord& map, const std
 
 Room room_of(const metadata::MapRecord& map) {
   auto records = map.drives;
-  std::erase_if(records, [](const auto& drive) { return drive.leaving || drive.uuid == Uuid{}; });
+  std::erase_if(records, [](const auto& drive) { return !drive.takes_shards() || drive.uuid == Uuid{}; });
   const auto drives = placement_drives(records);
   Room room;
   if (map.sets.empty() || drives.empty()) return room;
@@ -228,10 +231,15 @@ Room room_of(const metadata::MapRecord& map) {
 Result<> check_leaving(const metadata::MapRecord& map, const std::vector<DriveIndex>& leaving) {
   if (map.sets.empty()) return {};
   const std::size_t nodes = nodes_that_stay(map, leaving);
-  if (domains_suffice(nodes, shape_of(map))) return {};
-  return client_error(Errc::invalid_request,
-                      "Only " + std::to_string(nodes) + " nodes with online drives would be left, too " +
-                          "few to tolerate a node failure. Add a node first, or wait for the nodes that are down.");
+  const auto needs_more = [nodes](const auto& set) { return !set.stopgap && !domains_suffice(nodes, shape_of(set)); };
+  const auto set = std::ranges::find_if(map.sets, needs_more);
+  if (set == map.sets.end()) return {};
+  const std::string coding =
+      shape_of(*set) == shape_of(map) ? "" : " with the earlier erasure coding " + config::to_string(shape_of(*set));
+  return client_error(Errc::invalid_request, "Only " + std::to_string(nodes) +
+                                                 " nodes with online drives would be left, too " +
+                                                 "few to tolerate a node failure" + coding +
+                                                 ". Add a node first, or wait for the nodes that are down.");
 }
 
 }  // namespace firn::server

@@ -43,6 +43,9 @@ SCRIPTS = {
         jobs => repair
         init => already
         raise-level => level
+        erasure plan => current
+        erasure set 6+3 --force => instead of 4+2
+        erasure set 4+2 --force => instead of 6+3
         prepare --pool * --members *
         deletion resume --dry-run
         deletion resume

@@ -26,6 +26,10 @@ def test_lost_nodes_and_a_wrong_clock_are_listed_until_they_are_mended(make_clus
     second.kill()
     raised(first, "metadata_no_leader")
     raised(first, "check_failed", "objects")
+    assert len(problems(first, "check_failed")) == 1
+    text = Firn(first).text("status")
+    assert "drives    2 of 6 in" in text and "check_failed, since" not in text
+    assert text.count("node_unreachable, since") == 2
 
     second.start()
     third.start()

@@ -16,7 +16,7 @@ from harness.firn import Firn
 def recover(node, *words):
     firn = Firn(node)
     firn.environment |= node.environment
-    return firn.run("recover", *words, "--drives", *node.drives, seconds=300)
+    return firn.run("recover", *words, *node.drive_flags(), seconds=300)
 
 
 def await_plan(cluster, node, text, *words):

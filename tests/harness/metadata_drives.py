@@ -29,7 +29,7 @@ def drives_with_copy(node):
 
     def has_copy(drive, group):
         _, members = max((record for each in drives for record in log_sets(each / group)), default=(0, ()))
-        files = ("raft/*.raftlog", "state/MANIFEST*")
+        files = ("raft/*.raftlog" if (drive / group / "raft").exists() else "log/*", "state/MANIFEST*")
         return number_of(drive) in members and all(any((drive / group).glob(pattern)) for pattern in files)
 
     return [drive for drive in drives if all(has_copy(drive, group) for group in groups)]

@@ -102,6 +102,7 @@ class FirnServer:
         self.root = pathlib.Path(root)
         self.root.mkdir(parents=True, exist_ok=True)
         self.drives = [pathlib.Path(d) for d in drives or [self.root / f"drive{i}" for i in range(1, 7)]]
+        self.metadata_drives = []  # Those of `drives` that are listed in --metadata-drives.
         self.flags = list(flags)
         self.environment = environment or {}
         self.access_key, self.secret_key = credentials or (None, None)
@@ -140,7 +141,16 @@ class FirnServer:
         return self
 
     def command(self):
-        return [str(self.binary), "--listen", f"{self.host}:{self.port}", "--drives", *map(str, self.drives), *self.flags]
+        return [str(self.binary), "--listen", f"{self.host}:{self.port}", *self.drive_flags(), *self.flags]
+
+    def drive_flags(self):
+        flags = ["--drives", *(drive for drive in self.drives if drive not in self.metadata_drives)]
+        return list(map(str, flags + (["--metadata-drives", *self.metadata_drives] if self.metadata_drives else [])))
+
+    def with_metadata_drives(self, count=2, directories=None):
+        self.metadata_drives = directories or [self.root / f"flash{number}" for number in range(1, count + 1)]
+        self.drives += self.metadata_drives
+        return self
 
     def full_environment(self):
         kept = {n: v for n, v in os.environ.items() if not n.startswith(("FIRN_", "MINIO_", "AWS_"))}

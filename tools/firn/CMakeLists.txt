@@ -24,6 +24,9 @@ firn_library(cli
     commands/completion.cpp
     commands/credentials.cpp
     commands/decommission.cpp
+    commands/erasure.cpp
+    commands/health_list.cpp
+    commands/health_list.h
     commands/drives.cpp
     commands/entities.cpp
     commands/event_target.cpp

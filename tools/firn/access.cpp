@@ -27,14 +27,13 @@ Result<config::Config> load_settings(const AccessFlags& flags, const Environment
   };
   add("--data", flags.data);
   add("--config", flags.config);
-  if (!flags.drives.empty()) {
-    words.emplace_back("--drives");
-    words.insert(words.end(), flags.drives.begin(), flags.drives.end());
-  }
-  if (!flags.nodes.empty()) {
-    words.emplace_back("--nodes");
-    words.insert(words.end(), flags.nodes.begin(), flags.nodes.end());
-  }
+  const auto add_list = [&words](const char* flag, const std::vector<std::string>& values) {
+    if (!values.empty()) words.emplace_back(flag);
+    words.insert(words.end(), values.begin(), values.end());
+  };
+  add_list("--drives", flags.drives);
+  add_list("--metadata-drives", flags.metadata_drives);
+  add_list("--nodes", flags.nodes);
   if (flags.node_id != 0) add("--node-id", std::to_string(flags.node_id));
   if (flags.metadata_groups != 0) add("--metadata-groups", std::to_string(flags.metadata_groups));
   std::vector<const char*> arguments;
@@ -50,6 +49,7 @@ AccessFlags access_flags(const Arguments& arguments) {
   return {.endpoint = arguments.text("--endpoint"),
           .data = arguments.text("--data"),
           .drives = arguments.list("--drives"),
+          .metadata_drives = arguments.list("--metadata-drives"),
           .config = arguments.text("--config")};
 }
 

@@ -19,7 +19,8 @@ struct AccessFlags {
   std::string endpoint;             ///< --endpoint
   std::string data;                 ///< --data
   std::vector<std::string> drives;  ///< --drives
-  std::string config;               ///< --config
+  std::vector<std::string> metadata_drives = {};
+  std::string config;  ///< --config
   std::vector<std::string>
       nodes;  ///< --nodes, and --node-id: where a command is about what firnd will be started with.
   std::uint32_t node_id = 0;

@@ -7,7 +7,7 @@ namespace firn::cli {
 // Each is defined in a file under commands/.
 extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
-extern const Command kInit, kPrepare, kRecover;
+extern const Command kInit, kPrepare, kRecover, kErasurePlan, kErasureSet;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
@@ -32,6 +32,7 @@ Commands bucket_commands, account_commands, entity_commands, grant_commands, pol
 namespace {
 
 constexpr Command kCatalog{.name = "catalog", .summary = "Connect other Iceberg REST catalogs."};
+constexpr Command kErasure{.name = "erasure", .summary = "Compare and change the erasure coding of a cluster."};
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
 constexpr Command kTable{.name = "table", .summary = "Inspect, maintain, roll back and drop Iceberg tables."};
 constexpr Command kTier{.name = "tier", .summary = "Connect the S3 stores that lifecycle rules move data to."};
@@ -58,6 +59,9 @@ constexpr std::array kCommands{
     &kRetireDrive,
     &kDrainNode,
     &kRetireNode,
+    &kErasure,
+    &kErasurePlan,
+    &kErasureSet,
     &kInit,
     &kPrepare,
     &kRaiseLevel,
@@ -135,6 +139,7 @@ constexpr Option kGlobalOptions[]{
     {"--endpoint", text, "URL", "The server's S3 endpoint. [FIRN_ENDPOINT]"},
     {"--data", path, "DIR", "The server's data directory, as given to firnd. [FIRN_DATA]"},
     {"--drives", paths, "DIR", "The server's drives, as given to firnd. [FIRN_DRIVES]"},
+    {"--metadata-drives", paths, "DIR", "The server's metadata drives, as given to firnd. [FIRN_METADATA_DRIVES]"},
     {"--config", path, "FILE", "The server's configuration file, as given to firnd."},
     {"--ca-file", existing_file, "FILE", "Trust these PEM certificates instead of the system's CAs."},
     {"--timeout", number, "SECONDS",

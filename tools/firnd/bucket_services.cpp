@@ -21,7 +21,7 @@ Task<changelog::Space> measure_space(const NodeServices& node) {
   const auto map = node.volumes.map();
   for (const auto& [index, entry] : map->drives) {
     const auto service = node.drives.find_service(index);
-    if (!service || !map->is_in(index)) continue;
+    if (!service || !map->is_in(index) || entry.for_metadata) continue;
     const auto usage = co_await service->usage();
     if (!usage) continue;
     const std::uint64_t used = std::min(usage->live_bytes, usage->capacity_bytes);

@@ -30,9 +30,9 @@ iceberg::DriveRoom drive_room(Node& node, const ClusterSummary& summary, const i
   const auto map = node.services().volumes.map();
   std::vector<std::uint64_t> free;
   for (const auto& [index, usage] : summary.spaces) {
-    if (map->is_in(index)) free.push_back(free_bytes(usage));
+    if (map->is_in(index) && !map->drives.at(index).for_metadata) free.push_back(free_bytes(usage));
   }
-  const erasure::Shape shape = node.services().local_drives.plan().shape;
+  const erasure::Shape shape = map->coding();
   const auto& nodes = summary.reading.nodes;
   return {.usable_bytes = summary.capacity->usable_bytes,
           .free_bytes = std::min(summary.capacity->usable_free_bytes, placeable_bytes(std::move(free), shape)),

@@ -85,6 +85,7 @@ class Process final : public Server {
         stop_requested_(std::move(stopping)),
         runtime_(config_.io_threads, resources.pools),
         node_(runtime_, {.drives = config_.drives,
+                         .metadata_drives = config_.metadata_drives,
                          .erasure = config_.erasure,
                          .write_memory_bytes = config_.write_memory_bytes,
                          .metadata_cache_bytes = config_.metadata_cache_bytes,
@@ -194,7 +195,7 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   TRY_LET(const bool has_well_known_root, check_root_in_use(config_, root_));
   if (config_.encrypt_by_default) TRY(encrypt_by_default());
   add_event_targets(services.event_targets);
-  warn_about_coding(config_, node_.services().local_drives.plan().shape, node_.services().volumes.map()->drives.size());
+  warn_about_coding(config_, node_.services().volumes.map()->coding(), node_.services().volumes.map()->drives.size());
   system_tables_.emplace(runtime_, std::move(settings.system_tables));
   TRY(security_.start(*gateway_, root_, admin_, services, system_tables_->audit_sink()));
   if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
@@ -374,7 +375,7 @@ void Process::mount_metrics() {
 void Process::say_started() {
   const auto& plan = node_.services().local_drives.plan();
   fmt::print("{}", banner(config_, {.first_start = plan.first_start,
-                                    .shape = plan.shape,
+                                    .shape = node_.services().volumes.map()->coding(),
                                     .drives = node_.services().volumes.map()->drives.size(),
                                     .drives_in = drives_in(*node_.services().volumes.map()),
                                     .access_key = root_.user,

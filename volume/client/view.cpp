@@ -50,7 +50,7 @@ void View::find_closed(Accepts accepts, std::size_t enough) {
   for (const bool any_coding : {false, true}) {
     if (writable_.size() >= (any_coding ? 1 : enough)) return;
     const auto may_take = [&](const StripeSet& set) {
-      return !set.open && (any_coding || set.shape == map_->sets.begin()->second.shape) && accepts(set);
+      return !set.open && !set.superseded && (any_coding || set.shape == map_->coding()) && accepts(set);
     };
     find_writable([&](const StripeSet& set) { return may_take(set) && bears_the_loss_of_a_zone(*map_, set); });
     if (writable_.empty()) find_writable(may_take);

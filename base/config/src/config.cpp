@@ -61,24 +61,24 @@ bool printable(std::string_view text) {
 /// A file may hold any text, the file system takes none that is empty or has a NUL in it.
 bool names_a_path(std::string_view text) { return !text.empty() && text.find('\0') == std::string_view::npos; }
 
-Result<std::vector<fs::path>> expand_drives(const Values& values) {
+Result<std::vector<fs::path>> expand_drives(const Values& values, Key key) {
   std::vector<fs::path> drives;
   std::set<fs::path> seen;
-  for (const auto& word : words_of(values, Key::drives)) {
+  for (const auto& word : words_of(values, key)) {
     if (names_a_node(word)) continue;  // take_cluster gathers these.
     const auto expanded = expand_ellipses(word);
-    if (!expanded) return bad_value(values, Key::drives, expanded.error().message);
+    if (!expanded) return bad_value(values, key, expanded.error().message);
     for (const auto& text : *expanded) {
-      if (!names_a_path(text)) return bad_value(values, Key::drives, "\"" + text + "\" is not a valid directory name");
+      if (!names_a_path(text)) return bad_value(values, key, "\"" + text + "\" is not a valid directory name");
       const fs::path path = absolute_directory(text);
-      if (!seen.insert(path).second) return bad_value(values, Key::drives, path.string() + " is listed twice");
+      if (!seen.insert(path).second) return bad_value(values, key, path.string() + " is listed twice");
       drives.push_back(path);
     }
   }
-  const auto& words = words_of(values, Key::drives);
+  const auto& words = words_of(values, key);
   const bool urls = std::any_of(words.begin(), words.end(), [](const auto& word) { return names_a_node(word); });
-  if (urls && !drives.empty()) return bad_value(values, Key::drives, "mixes node URLs and plain directories");
-  if (drives.empty() && !urls) return bad_value(values, Key::drives, "lists no directory");
+  if (urls && !drives.empty()) return bad_value(values, key, "mixes node URLs and plain directories");
+  if (drives.empty() && !urls) return bad_value(values, key, "lists no directory");
   return drives;
 }
 
@@ -97,7 +97,7 @@ Result<> take_drives(const Values& values, Config& config) {
                                                     " exclude each other: give one of them");
   }
   if (drives && (!data || drives->source > data->source)) {
-    auto paths = expand_drives(values);
+    auto paths = expand_drives(values, Key::drives);
     if (!paths) return std::move(paths).error();
     config.drives = *std::move(paths);
     // To MinIO one directory is a whole store, unless it is a node's only drive or the last one left.
@@ -108,6 +108,22 @@ Result<> take_drives(const Values& values, Config& config) {
   const std::string text = text_of(values, Key::data);
   if (!names_a_path(text)) return bad_value(values, Key::data, "\"" + text + "\" is not a valid directory name");
   use_data_directory(absolute_directory(text), config);
+  return {};
+}
+
+/// After all that counts the data drives. If URLs name those, `settle_own_node` joins the two lists.
+Result<> take_metadata_drives(const Values& values, Config& config) {
+  constexpr Key kKey = Key::metadata_drives;
+  const auto words = words_of(values, kKey);
+  if (words.empty()) return {};
+  if (std::ranges::any_of(words, names_a_node)) return bad_value(values, kKey, "takes directories, not URLs");
+  if (!config.data_directory.empty()) return bad_value(values, kKey, "needs a list of data drives in --drives");
+  TRY_LET(config.metadata_drives, expand_drives(values, kKey));
+  const std::vector<fs::path> data_drives = named_directories(values);
+  const auto both = std::ranges::find_first_of(config.metadata_drives, data_drives);
+  if (both != config.metadata_drives.end()) return bad_value(values, kKey, both->string() + " is also in --drives");
+  if (config.drives.empty()) return {};
+  config.drives.insert(config.drives.end(), config.metadata_drives.begin(), config.metadata_drives.end());
   return {};
 }
 
@@ -367,9 +383,10 @@ std::string to_string(erasure::Shape shape) { return std::to_string(shape.data) 
 
 Result<Config> understand(const Values& values) {
   Config config;
-  for (const auto take : {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level,
-                          take_sizes, take_resources, take_tables, take_lifecycle, take_security, take_cluster,
-                          check_root_is_private, take_parity, take_default_buckets, take_server_url}) {
+  for (const auto take :
+       {take_drives, take_listen, take_switches, take_root, take_tls, take_names, take_log_level, take_sizes,
+        take_resources, take_tables, take_lifecycle, take_security, take_cluster, check_root_is_private, take_parity,
+        take_default_buckets, take_server_url, take_metadata_drives}) {
     if (auto taken = take(values, config); !taken) return std::move(taken).error();
   }
   return config;

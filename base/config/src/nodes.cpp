@@ -355,7 +355,10 @@ Result<> settle_own_node(Config& config, const LocalMachine& machine) {
     cluster.own = *own;
   }
   const auto& node = cluster.nodes[cluster.own - 1];
-  if (!node.drives.empty()) config.drives = node.drives;
+  if (!node.drives.empty()) {
+    config.drives = node.drives;
+    config.drives.insert(config.drives.end(), config.metadata_drives.begin(), config.metadata_drives.end());
+  }
   if (!cluster.listen_given) {
     config.listen_host = machine.all_addresses;
     config.listen_port = node.port;

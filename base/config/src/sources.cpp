@@ -124,8 +124,10 @@ Result<CommandLine> read_minio_options(Variables& variables) {
   return line;
 }
 
+bool lists_drives(Key key) { return key == Key::drives || key == Key::metadata_drives; }
+
 Result<> check_directories(const std::string& word, Key key) {
-  const auto names = key == Key::drives ? expand_ellipses(word) : std::vector{word};
+  const auto names = lists_drives(key) ? expand_ellipses(word) : std::vector{word};
   if (!names) return {};  // Reported when the ranges are expanded for use.
   for (const auto& name : *names) {
     // In a URL, only the part after the host is a directory.
@@ -137,7 +139,7 @@ Result<> check_directories(const std::string& word, Key key) {
 }
 
 Result<> normalise_word(std::string& word, const Setting& row, Source source, const Environment& environment) {
-  if (row.kind != Kind::path && row.key != Key::drives) {
+  if (row.kind != Kind::path && !lists_drives(row.key)) {
     word = std::string(unquote(word));
     return {};
   }
@@ -146,7 +148,7 @@ Result<> normalise_word(std::string& word, const Setting& row, Source source, co
   if (path) path = clean_path(*path, environment);
   if (!path) return std::move(path).error();
   word = *std::move(path);
-  return row.key == Key::data || row.key == Key::drives ? check_directories(word, row.key) : Result<>();
+  return row.key == Key::data || lists_drives(row.key) ? check_directories(word, row.key) : Result<>();
 }
 
 /// Quotes and dollar signs are legal in a secret, and a client that reads the same variable keeps them too.

@@ -9,7 +9,7 @@
 namespace firn::config {
 namespace {
 
-constexpr Key kDriveTopic[]{Key::data, Key::drives, Key::erasure, Key::parity};
+constexpr Key kDriveTopic[]{Key::data, Key::drives, Key::metadata_drives, Key::erasure, Key::parity};
 constexpr Key kEndpointTopic[]{Key::listen,          Key::server_url,      Key::domains,
                                Key::region,          Key::default_buckets, Key::bucket_dialect,
                                Key::trusted_proxies, Key::cors_origins,    Key::stop_grace};

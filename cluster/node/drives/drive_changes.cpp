@@ -134,7 +134,7 @@ Task<> DriveChanges::exchange(DriveIndex index, std::filesystem::path directory)
   co_return co_await open(std::move(place));
 }
 
-Task<> DriveChanges::add(std::filesystem::path directory) {
+Task<> DriveChanges::add(std::filesystem::path directory, bool for_metadata) {
   if (!node_.cluster) co_return denial("Drives can be added only to a cluster.");
   CO_TRY(co_await check_reconciled(node_));
   if (busy_) co_return change_in_progress();
@@ -154,18 +154,29 @@ Task<> DriveChanges::add(std::filesystem::path directory) {
   const auto found = co_await node_.local_drives.inspect(directories);
   CO_TRY(check_accessible(found.back()));
   if (!is_empty(found.back())) co_return denial(directory.string() + " is not an empty directory");
+  for_metadata |= found.back().for_metadata;
+  if (for_metadata && node_.metadata.applied_feature_level() < metadata::kLevelOfMetadataDrives) {
+    co_return client_error(Errc::feature_level_required,
+                           "A metadata drive needs feature level 5. Upgrade all nodes, then run `firn raise-level`.");
+  }
   busy_ = true;
-  auto added = co_await open_added(std::move(directory));
+  auto added = co_await open_added(std::move(directory), for_metadata);
   busy_ = false;
   co_return added;
 }
 
-Task<> DriveChanges::open_added(std::filesystem::path directory) {
+Task<> DriveChanges::open_added(std::filesystem::path directory, bool for_metadata) {
   const NodeId own = node_.cluster->own();
   std::optional<DriveIndex> index;
-  CO_TRY(co_await node_.keeper.change([&](MapChange& change) { index = change.add_drive(own); }));
-  DrivePlan::Place place{
-      .index = *index, .action = DrivePlan::Action::format, .path = std::move(directory), .added = true};
+  CO_TRY(co_await node_.keeper.change([&](MapChange& change) {
+    index = change.add_drive(own);
+    change.set_for_metadata(*index, for_metadata);
+  }));
+  DrivePlan::Place place{.index = *index,
+                         .action = DrivePlan::Action::format,
+                         .path = std::move(directory),
+                         .added = true,
+                         .for_metadata = for_metadata};
   node_.local_drives.add_place(place);
   log::info("{} added: {}", spelled(*index), place.path.string());
   co_return co_await open(std::move(place));

@@ -100,7 +100,8 @@ boost::asio::awaitable<void> watch_drive_conditions(const NodeServices& node) {
         watched = std::make_shared<WatchedDrive>(WatchedDrive{.opening = drive});
       }
       sample_condition(node, drive, watched);
-      conditions[index] = watched->meter.condition();
+      const DriveCondition& condition = watched->meter.condition();
+      if (is_compared(condition, node.drives.is_for_metadata(index))) conditions[index] = condition;
     }
     std::set<DriveIndex> closed = node.cluster == nullptr
                                       ? drives_to_close(conditions)

@@ -37,23 +37,28 @@ Result<DrivePlan> plan_first_start(const std::vector<FoundDirectory>& found, std
   for (const auto& directory : found) {
     if (directory.failure) return refusal(directory.path.string() + ": " + directory.failure->detail);
   }
-  if (found.size() < 2) return refusal("erasure coding needs at least two drives: list more, or use --data DIR");
-  if (!asked && found.size() < kDefaultShapeDrivesMin) {
+  const auto data_drives = static_cast<std::size_t>(std::ranges::count(found, false, &FoundDirectory::for_metadata));
+  if (data_drives < 2) return refusal("erasure coding needs at least two drives: list more, or use --data DIR");
+  if (!asked && data_drives < kDefaultShapeDrivesMin) {
     // With one parity shard, writes stop when a drive is out.
-    return refusal("the default erasure coding needs four drives and " + std::to_string(found.size()) +
+    return refusal("the default erasure coding needs four drives and " + std::to_string(data_drives) +
                    " are configured: choose one with --erasure, for example --erasure " +
-                   (found.size() > 2 ? "1+2" : "1+1"));
+                   (data_drives > 2 ? "1+2" : "1+1"));
   }
   auto fitting = kDefaultShape;
-  if (!asked && found.size() < fitting.total()) fitting.data = static_cast<std::uint8_t>(found.size() - fitting.parity);
+  if (!asked && data_drives < fitting.total()) fitting.data = static_cast<std::uint8_t>(data_drives - fitting.parity);
   DrivePlan plan{.first_start = true, .shape = asked.value_or(fitting)};
-  if (plan.shape.total() > found.size()) {
+  if (plan.shape.total() > data_drives) {
     return refusal("erasure coding " + config::to_string(plan.shape) + " needs " + std::to_string(plan.shape.total()) +
-                   " drives and " + std::to_string(found.size()) + " are configured");
+                   " drives and " + std::to_string(data_drives) + " are configured");
   }
+  if (auto whole = check_metadata_drives(found, plan.shape.parity + 1U); !whole) return std::move(whole).error();
   plan.drives = static_cast<std::uint16_t>(found.size());
   for (std::uint16_t i = 0; i < plan.drives; ++i) {
-    plan.places.push_back({.index = DriveIndex{i}, .action = DrivePlan::Action::format, .path = found[i].path});
+    plan.places.push_back({.index = DriveIndex{i},
+                           .action = DrivePlan::Action::format,
+                           .path = found[i].path,
+                           .for_metadata = found[i].for_metadata});
   }
   return plan;
 }
@@ -76,8 +81,10 @@ Result<> check_identities(const std::vector<FoundDirectory>& found, const FoundD
     }
   }
   if (found.size() > expected.drives) {
-    return refusal("the cluster has " + std::to_string(expected.drives) + " drives and " +
-                   std::to_string(found.size()) + " directories are configured");
+    return refusal(
+        "the cluster has " + std::to_string(expected.drives) + " drives and " + std::to_string(found.size()) +
+        " directories are configured" +
+        (found.back().for_metadata ? ". A standalone server takes --metadata-drives only at its first start" : ""));
   }
   return {};
 }
@@ -149,7 +156,7 @@ std::string why_missing(const DrivePlan::Place& place) {
 }
 
 DrivePlan::Place place_of(DriveIndex index, const FoundDirectory& directory, bool first_start) {
-  DrivePlan::Place place{.index = index, .path = directory.path};
+  DrivePlan::Place place{.index = index, .path = directory.path, .for_metadata = directory.for_metadata};
   const bool to_be_made =
       first_start && !directory.failure && !directory.unmounted && directory.inspection.state == State::absent;
   if (is_drive(directory)) {
@@ -180,10 +187,18 @@ Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirector
   return {};
 }
 
+Result<> check_metadata_drives(const std::vector<FoundDirectory>& found, std::size_t copies) {
+  const auto listed = static_cast<std::size_t>(std::ranges::count(found, true, &FoundDirectory::for_metadata));
+  if (listed == 0 || listed >= copies) return {};
+  return refusal("--metadata-drives needs " + std::to_string(copies) + " directories, one for each copy of the " +
+                 "metadata, and lists " + std::to_string(listed) + ". A copy on a data drive would delay every commit");
+}
+
 Result<> check_coding(std::optional<erasure::Shape> asked, erasure::Shape made_with) {
   if (!asked || *asked == made_with) return {};
-  return refusal("--erasure " + config::to_string(*asked) + ": these drives were formatted with " +
-                 config::to_string(made_with) + ", which is fixed");
+  return refusal(
+      "--erasure " + config::to_string(*asked) + ": these drives were formatted with " + config::to_string(made_with) +
+      ", which is fixed. Leave --erasure out. A cluster changes the coding of new objects with `firn erasure set`");
 }
 
 Result<DrivePlan> plan_drives(const std::vector<FoundDirectory>& found, std::optional<erasure::Shape> asked) {

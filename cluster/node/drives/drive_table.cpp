@@ -72,6 +72,16 @@ void DriveTable::set_promoted(const Uuid& drive) {
   promoted_.push_back(drive);
 }
 
+void DriveTable::set_for_metadata(DriveIndex drive) {
+  const std::lock_guard lock(mutex_);
+  for_metadata_.insert(drive);
+}
+
+bool DriveTable::is_for_metadata(DriveIndex drive) const {
+  const std::lock_guard lock(mutex_);
+  return for_metadata_.contains(drive);
+}
+
 void DriveTable::set_conditions(std::map<DriveIndex, DriveCondition> conditions, std::set<DriveIndex> closed) {
   const std::lock_guard lock(mutex_);
   conditions_ = std::move(conditions);
@@ -98,7 +108,8 @@ void DriveTable::describe(Hello& heartbeat) const {
                                 .well = !drive->fenced() && !replacing_.contains(index),
                                 .capacity_bytes = capacity == capacities_.end() ? 0 : capacity->second,
                                 .keeps_metadata = drive->identity().drives != 0 || is_promoted,
-                                .condition = conditions_.contains(index) ? conditions_.at(index) : DriveCondition{}});
+                                .condition = conditions_.contains(index) ? conditions_.at(index) : DriveCondition{},
+                                .for_metadata = for_metadata_.contains(index)});
   }
 }
 

@@ -9,6 +9,7 @@
 #include "firn/base/refusal.h"
 #include "firn/base/spelled.h"
 #include "firn/node/offline/changeover.h"
+#include "firn/placement/map_lookup.h"
 #include "firn/volume/drive_identity.h"
 
 namespace firn::server {
@@ -44,6 +45,9 @@ Task<> LocalDrives::prepare_node(Cluster& cluster, Changeover& changeover) {
 }
 
 Task<> LocalDrives::format_planned() {
+  for (const auto& place : plan_.places) {
+    if (place.for_metadata) parts_.table.set_for_metadata(place.index);
+  }
   CO_TRY_LET(const auto formatted, co_await format_drives(parts_.runtime, *disk_, plan_));
   for (const auto index : formatted) log::info("{} formatted: {}", spelled(index), find_place(index)->path.string());
   co_return Unit{};
@@ -108,7 +112,11 @@ boost::asio::awaitable<void> LocalDrives::measure(Drives drives) {
 
 boost::asio::awaitable<std::vector<FoundDirectory>> LocalDrives::inspect(
     std::vector<std::filesystem::path> directories) {
-  co_return co_await look_at_drives(parts_.runtime, *disk_, directories);
+  auto found = co_await look_at_drives(parts_.runtime, *disk_, directories);
+  for (FoundDirectory& directory : found) {
+    directory.for_metadata = std::ranges::count(parts_.options.metadata_drives, directory.path) > 0;
+  }
+  co_return found;
 }
 
 boost::asio::awaitable<std::optional<Uuid>> LocalDrives::identify(std::filesystem::path directory) {
@@ -120,6 +128,12 @@ boost::asio::awaitable<std::optional<Uuid>> LocalDrives::identify(std::filesyste
 const DrivePlan::Place* LocalDrives::find_place(DriveIndex drive) const {
   const auto place = std::ranges::find(plan_.places, drive, &DrivePlan::Place::index);
   return place == plan_.places.end() ? nullptr : &*place;
+}
+
+void LocalDrives::add_place(DrivePlan::Place place) {
+  if (place.for_metadata) parts_.table.set_for_metadata(place.index);
+  std::erase_if(plan_.unplaced, [&place](const auto& each) { return each.path == place.path; });
+  plan_.places.push_back(std::move(place));
 }
 
 void LocalDrives::remove_place(DriveIndex drive) {
@@ -137,26 +151,28 @@ void LocalDrives::move_place(const DrivePlan::Place& place) {
   }
 }
 
-std::vector<DriveIndex> LocalDrives::assign_unplaced(const std::vector<DriveIndex>& drives) {
+std::vector<DriveIndex> LocalDrives::assign_unplaced(const std::vector<DriveIndex>& drives,
+                                                     const metadata::MapRecord& map) {
   std::vector<DriveIndex> assigned;
   for (const auto index : drives) {
     if (find_place(index) != nullptr) continue;
-    if (plan_.unplaced.empty()) {
+    const auto match =
+        std::ranges::find(plan_.unplaced, find_drive(map, index)->for_metadata, &DrivePlan::Place::for_metadata);
+    if (match == plan_.unplaced.end()) {
       log::warn("{} of this node is {}", spelled(index), kNotNamed);
       continue;
     }
-    auto place = plan_.unplaced.front();
-    plan_.unplaced.erase(plan_.unplaced.begin());
+    auto place = *match;
     log::info("{} is assigned to {}", place.path.string(), spelled(index));
     place.index = index;
     if (place.action == DrivePlan::Action::format) place.why = "empty; becomes its replacement once the node is up";
     place.action = DrivePlan::Action::without;
-    plan_.places.push_back(std::move(place));
+    add_place(std::move(place));
     assigned.push_back(index);
   }
   for (const auto& place : plan_.unplaced) {
-    log::warn("{} is not a drive of this node: remove it from --drives, or add it with firn add-drive",
-              place.path.string());
+    log::warn("{} is not a drive of this node: remove it from {}, or add it with firn add-drive", place.path.string(),
+              place.for_metadata ? "--metadata-drives" : "--drives");
   }
   return assigned;
 }

@@ -27,12 +27,14 @@ bool can_keep_copy(const NodeServices& node, DriveIndex index) {
   return drive && !drive->fenced() && !is_too_slow && recorded != nullptr && !recorded->leaving;
 }
 
-/// Null if the node has enough metadata drives, or no added drive that could become one.
+/// Null if the node has enough metadata drives, or no added drive that could become one. A drive of
+/// --metadata-drives always becomes one.
 std::shared_ptr<volume::Drive> choose_drive_to_promote(const NodeServices& node) {
   std::size_t usable = 0;
   std::shared_ptr<volume::Drive> chosen;
   for (const DrivePlan::Place& place : node.local_drives.plan().places) {
     if (!can_keep_copy(node, place.index)) continue;
+    if (place.added && place.for_metadata) return node.drives.find(place.index);
     if (!place.added) {
       ++usable;
     } else if (!chosen && !node.drives.condition(place.index).full) {
@@ -52,7 +54,7 @@ Task<> promote_drive(const NodeServices& node, const DriveChanges& changes, std:
   place.added = false;
   node.local_drives.move_place(place);
   node.drives.set_promoted(drive->identity().drive);
-  log::info("{} becomes a metadata drive: {}", spelled(index), drive->directory());
+  log::info("{} may hold metadata from now on: {}", spelled(index), drive->directory());
   node.metadata_node.drive_returned(index, drive->directory());
   co_return Unit{};
 }

@@ -51,11 +51,11 @@ Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const Node
     return refusal("this node is registered with " + std::to_string(own.size()) + " drives, and " +
                    std::to_string(found.size()) + " are configured");
   }
-  std::set<DriveIndex> free(own.begin(), own.end());
+  std::vector<DriveIndex> free = own;
   for (const auto& directory : found) {
     if (!is_drive(directory)) continue;
     const auto index = directory.inspection.identity->index;
-    if (free.erase(index) > 0) continue;
+    if (std::erase(free, index) > 0) continue;
     return refusal(directory.path.string() + " is " + spelled(index) +
                    " of the cluster, which belongs to another node");
   }
@@ -66,8 +66,8 @@ Result<DrivePlan> plan_node(const std::vector<FoundDirectory>& found, const Node
       plan.unplaced.push_back(place_of({}, directory, false));
       continue;
     }
-    const auto index = is_drive(directory) ? directory.inspection.identity->index : *free.begin();
-    free.erase(index);
+    const DriveIndex index = is_drive(directory) ? directory.inspection.identity->index : free.front();
+    std::erase(free, index);
     plan.places.push_back(place_of(index, directory, plan.first_start));
   }
   std::ranges::sort(plan.places, {}, &DrivePlan::Place::index);

@@ -31,7 +31,8 @@ struct Counters {
 };
 
 bool all_drives_in(const volume::ClusterMap& map) {
-  return std::ranges::all_of(map.drives, [&](const auto& drive) { return map.is_in(drive.first); });
+  return std::ranges::all_of(map.drives,
+                             [&](const auto& drive) { return map.is_in(drive.first) || drive.second.for_metadata; });
 }
 
 jobs::Outcome idle(std::string reason) { return {jobs::Outcome::Kind::idle, std::move(reason)}; }

@@ -10,12 +10,19 @@
 #include "firn/base/sleep.h"
 #include "firn/node/numbers/assignment.h"
 #include "firn/placement/map_change.h"
+#include "metadata_options.h"
 
 namespace firn::server {
 namespace {
 
 /// Short, because an operator is waiting.
 constexpr std::chrono::milliseconds kFormingPause{200};
+
+std::uint32_t common_level(const std::map<NodeId, Result<Hello>>& answers) {
+  std::uint32_t level = metadata::kFeatureLevel;
+  for (const auto& [id, answer] : answers) level = std::min(level, answer ? answer->feature_level : 1);
+  return level;
+}
 
 /// A new cluster begins at `level`, the highest feature level that all its nodes know.
 Task<> record_first_map(metadata::Node& node, metadata::MapRecord map, std::uint32_t level) {
@@ -43,6 +50,7 @@ Task<DrivePlan> Formation::form(const std::vector<FoundDirectory>& found, std::f
   if (survey.begun) {
     CO_TRY_LET(own, own_drives(found));
   } else {
+    CO_TRY(check_metadata_drives(found, kNodeLosses + 1));
     const Newcomer self{.node = options_.own(),
                         .nodes = options_.listed(),
                         .list_hash = heartbeats_.facts().list_hash,
@@ -136,6 +144,7 @@ void Formation::learn_layout(const Answers& answers) {
 std::optional<metadata::MapRecord> Formation::first_map_of(const Answers& answers) {
   learn_layout(answers);
   const Hello mine = heartbeats_.hello(options_.own());
+  const bool has_roles = common_level(answers) >= metadata::kLevelOfMetadataDrives;
   std::vector<metadata::DriveRecord> drives;
   for (NodeId id{1}; id.value <= drive_counts_.size(); ++id.value) {
     const auto found = answers.find(id);
@@ -148,7 +157,8 @@ std::optional<metadata::MapRecord> Formation::first_map_of(const Answers& answer
                         .uuid = drive->uuid,
                         .domain = domain_of(id),
                         .capacity_bytes = noted_capacity(0, drive->capacity_bytes),
-                        .zone = hello.zone});
+                        .zone = hello.zone,
+                        .for_metadata = drive->for_metadata && has_roles});
     }
   }
   if (drives.empty()) return std::nullopt;
@@ -165,9 +175,7 @@ Task<> Formation::await_map(metadata::Node& node, std::function<bool()> closing)
       const auto answers = co_await heartbeats_.ask_all();
       auto first = first_map_of(answers);
       if (first && voters_are_there(node)) {
-        std::uint32_t level = metadata::kFeatureLevel;
-        for (const auto& [id, answer] : answers) level = std::min(level, answer ? answer->feature_level : 1);
-        const auto recorded = co_await record_first_map(node, *first, level);
+        const auto recorded = co_await record_first_map(node, *first, common_level(answers));
         if (recorded) log::info("the cluster has formed: {} nodes, {} drives", options_.listed(), first->drives.size());
         if (!recorded)
           log::warn("cannot store the first cluster map: {} {}", to_string(recorded.error().code),

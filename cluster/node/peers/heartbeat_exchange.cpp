@@ -54,6 +54,9 @@ Hello HeartbeatExchange::hello(NodeId asker) const {
   Hello hello = facts_;
   if (map_) {
     hello.yours = drives_of_node(*map_, asker);
+    // In the order of the node's directories, for a node whose drives are all new.
+    std::ranges::stable_partition(hello.yours,
+                                  [&map = *map_](auto drive) { return !find_drive(map, drive)->for_metadata; });
     hello.recovered = was_recovered(*map_);
   } else if (asker.value >= 1 && asker.value <= drive_counts_.size()) {
     hello.yours = drives_of(asker, drive_counts_);

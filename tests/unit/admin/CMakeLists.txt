@@ -1,6 +1,7 @@
 firn_test(admin_test
   SOURCES
     admin_status_test.cpp
+    causes_test.cpp
     count_schedule_test.cpp
     route_table_test.cpp
     status_metrics_test.cpp

@@ -5,6 +5,7 @@ firn_test(cluster_test
     availability_test.cpp
     stop_rules_test.cpp
     clocks_test.cpp
+    codings_test.cpp
     departure_test.cpp
     drive_condition_test.cpp
     numbering_test.cpp

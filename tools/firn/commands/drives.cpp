@@ -6,7 +6,9 @@
 #include "command.h"
 #include "commands/await_data.h"
 #include "commands/status.h"
+#include "firn/base/refusal.h"
 #include "firn/base/try.h"
+#include "firn/metadata/map_record.h"
 #include "json_fields.h"
 #include "peers.h"
 #include "request.h"
@@ -55,18 +57,32 @@ Report render_replace(const boost::json::object& status, const Arguments& argume
       degraded, arguments.flag("--wait") ? "Its shards are rebuilt." : "Run 'firn status' to follow the repair.");
   if (const auto unreadable = unreadable_summary(status); !unreadable.empty())
     lines += "Objects: " + unreadable + ".\n";
-  if (!arguments.text("PATH").empty()) lines += "Replace the old directory in --drives before you restart firnd.\n";
+  if (!arguments.text("PATH").empty())
+    lines += fmt::format(
+        "Replace the old directory in {} before you restart firnd.\n",
+        flag_in(find_row(status, "drives", "drive", drive), "for_metadata") ? "--metadata-drives" : "--drives");
   return {lines};
 }
 
 constexpr Option kDriveAddOptions[]{
     {.name = "PATH", .kind = path, .help = "An empty directory on the server.", .required = true},
+    {.name = "--metadata", .help = "Use it for the node's metadata alone, as one of --metadata-drives."},
     kWait,
     kStallTimeout};
 
 Result<boost::json::object> request_drive_add(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  auto status = server.call("POST", "drives", {{"path", server_path(arguments.text("PATH"))}});
+  AdminClient::Parameters parameters;
+  parameters.emplace_back("path", server_path(arguments.text("PATH")));
+  if (arguments.flag("--metadata")) {
+    // An earlier release would ignore the parameter, and add a data drive.
+    TRY_LET(const boost::json::object before, server.call("GET", "status", {}));
+    if (number_in(object_at(before, "metadata"), "feature_level") < metadata::kLevelOfMetadataDrives) {
+      return denial("A metadata drive needs feature level 5. Upgrade all nodes, then run `firn raise-level`.");
+    }
+    parameters.emplace_back("metadata", "1");
+  }
+  auto status = server.call("POST", "drives", std::move(parameters));
   if (!status || !arguments.flag("--wait")) return status;
   // The new drive has the highest number of this node. The status has no path for the drives of other nodes.
   std::uint64_t added = 0;
@@ -77,6 +93,15 @@ Result<boost::json::object> request_drive_add(const Arguments& arguments, const 
 }
 
 Report render_drive_add(const boost::json::object& status, const Arguments& arguments) {
+  const auto is_new_metadata_drive = [path = server_path(arguments.text("PATH"))](const auto& drive) {
+    return text_at(drive.as_object(), "path") == path && flag_in(drive.as_object(), "for_metadata");
+  };
+  if (arguments.flag("--metadata") || std::ranges::any_of(array_at(status, "drives"), is_new_metadata_drive)) {
+    return {
+        fmt::format("Added {}. A copy of the node's metadata moves there; 'firn status' shows its drives.\n"
+                    "List this directory in --metadata-drives before you restart firnd.\n",
+                    arguments.text("PATH"))};
+  }
   return {fmt::format(
       "Added {}. The cluster now has {}. {}\n"
       "Add this directory to --drives before you restart firnd.\n",

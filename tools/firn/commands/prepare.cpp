@@ -229,7 +229,8 @@ Result<> check_room_without(const boost::json::object& status, const std::vector
   for (const auto& each : array_at(status, "drives")) {
     const boost::json::object& drive = each.as_object();
     live_bytes += number_in(drive, "live_bytes");
-    const bool stays = !flag_in(drive, "leaving") && std::ranges::count(nodes, number_in(drive, "node")) == 0;
+    const bool takes_shards = !flag_in(drive, "leaving") && !flag_in(drive, "for_metadata");
+    const bool stays = takes_shards && std::ranges::count(nodes, number_in(drive, "node")) == 0;
     if (stays) capacity_bytes += number_in(drive, "capacity_bytes");
   }
   if (live_bytes <= capacity_bytes / 10 * 9) return Unit{};

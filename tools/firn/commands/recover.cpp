@@ -16,6 +16,7 @@
 #include "firn/node/drives/drives.h"
 #include "firn/node/offline/access.h"
 #include "firn/node/offline/recovery.h"
+#include "firn/placement/map_change.h"
 #include "json_fields.h"
 #include "recovery/plan.h"
 #include "recovery/steps.h"
@@ -97,7 +98,8 @@ class LocalRestore {
     }
     TRY_LET(const std::optional<Uuid> cluster, server::cluster_of_drives(drives_));
     if (cluster != summary->map.cluster) return usage(chosen_.name + " is the backup of another store");
-    return SurveyedBackup{chosen_.name, summary->log_entries, summary->time_ms};
+    const std::string coding = summary->map.sets.empty() ? "" : config::to_string(server::shape_of(summary->map));
+    return SurveyedBackup{chosen_.name, summary->log_entries, summary->time_ms, coding};
   }
 
   Result<> stage(const std::string& plan) const { return files().stage(chosen_.path, plan); }

@@ -7,7 +7,7 @@
 #include <cstdlib>
 
 #include "command.h"
-#include "firn/base/time_formats.h"
+#include "commands/health_list.h"
 #include "json_fields.h"
 #include "request.h"
 #include "text.h"
@@ -162,7 +162,7 @@ std::string zones_line(const boost::json::object& status) {
 
 std::string full(const boost::json::object& drive) {
   const auto capacity = number_in(drive, "capacity_bytes");
-  if (capacity == 0) return "-";
+  if (capacity == 0 || flag_in(drive, "for_metadata")) return "-";
   return std::to_string((number_in(drive, "allocated_bytes") * 100 + capacity / 2) / capacity) + "%";
 }
 
@@ -204,7 +204,8 @@ std::string drives_table(const boost::json::array& drives) {
     };
     const std::string why = text_at(drive, "why");
     std::vector<std::string> row{std::to_string(number_in(drive, "drive")),
-                                 text_at(drive, "state") + (flag_in(drive, "leaving") ? ", draining" : ""),
+                                 text_at(drive, "state") + (flag_in(drive, "for_metadata") ? ", metadata" : "") +
+                                     (flag_in(drive, "leaving") ? ", draining" : ""),
                                  size("capacity_bytes"),
                                  size("allocated_bytes"),
                                  full(drive),
@@ -252,6 +253,7 @@ std::string clock_note(const boost::json::object& node) {
 
 std::string node_state(const boost::json::object& node) {
   const std::string state = text_at(node, "state");
+  if (flag_in(node, "stale")) return "stale";
   if (state == "here") return "up (this node)";
   if (state == "reached") return "up";
   return state == "lost" ? "unreachable" : state;
@@ -265,14 +267,18 @@ std::string backup_line(const boost::json::object& status) {
                      text_at(schedule, "target"));
 }
 
-std::string nodes_table(const boost::json::array& nodes) {
+std::string nodes_table(const boost::json::array& nodes, const boost::json::array& drives) {
   Table table({"NODE", "ZONE", "STATE", "DRIVES IN", "METADATA", "ADDRESS"}, {0});
   for (const auto& each : nodes) {
     const auto& node = each.as_object();
     const std::string why = text_at(node, "why");
     const std::string zone = text_at(node, "zone");
+    const auto in = std::ranges::count_if(drives, [&node](const auto& drive) {
+      return number_in(drive.as_object(), "node") == number_in(node, "node") &&
+             text_at(drive.as_object(), "state") == "in";
+    });
     table.add({std::to_string(number_in(node, "node")), zone.empty() ? "-" : zone, node_state(node),
-               fmt::format("{} of {}", number_in(node, "drives_in"), number_in(node, "drives")),
+               fmt::format("{} of {}", in, number_in(node, "drives")),
                flag_in(node, "leads")   ? "leader"
                : flag_in(node, "votes") ? "voter"
                                         : "non-voter",
@@ -281,24 +287,28 @@ std::string nodes_table(const boost::json::array& nodes) {
   return table.text();
 }
 
-/// Servers of older releases have no health list.
-std::string health_line(const boost::json::object& status) {
-  if (!status.contains("problems")) return {};
-  const auto problems = array_at(status, "problems");
-  return "health    " + (problems.empty() ? "no problems" : format_count(problems.size(), "problem")) + "\n";
+/// Without a leader, the map cannot record that a node's drives are out.
+boost::json::array drives_as_reached(const boost::json::object& status) {
+  boost::json::array drives = array_at(status, "drives");
+  for (const auto& node : array_at(status, "nodes")) {
+    if (text_at(node.as_object(), "state") != "lost") continue;
+    for (auto& each : drives) {
+      auto& drive = each.as_object();
+      const bool is_its = number_in(drive, "node") == number_in(node.as_object(), "node");
+      if (is_its && text_at(drive, "state") == "in") drive["state"] = "unreachable";
+    }
+  }
+  return drives;
 }
 
-std::string problems_block(const boost::json::array& problems) {
-  std::string text;
-  for (const auto& each : problems) {
-    const auto& problem = each.as_object();
-    const auto since = parse_rfc3339(text_at(problem, "since"));
-    text += fmt::format("{:<10}{}, since {}\n{:10}{}\n{:10}{}\n",
-                        text_at(problem, "severity") == "critical" ? "CRITICAL" : "WARNING", text_at(problem, "code"),
-                        since ? readable_utc(*since) : "-", "", text_at(problem, "message"), "",
-                        text_at(problem, "remedy"));
+std::string coding_text(const boost::json::object& status) {
+  std::string text = text_at(status, "erasure");
+  for (const auto& each : array_at(object_at(status, "growth"), "earlier_codings")) {
+    const auto& coding = each.as_object();
+    text += fmt::format("; {}{} written earlier as {}", flag_in(coding, "more") ? "more than " : "",
+                        format_bytes(number_in(coding, "bytes")), text_at(coding, "erasure"));
   }
-  return text.empty() ? text : text + "\n";
+  return text;
 }
 
 Result<boost::json::object> request_status(const Arguments& arguments, const Environment& environment) {
@@ -306,9 +316,8 @@ Result<boost::json::object> request_status(const Arguments& arguments, const Env
 }
 
 Report render_status(const boost::json::object& status, const Arguments&) {
-  const auto drives = array_at(status, "drives");
-  std::string text =
-      fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), text_at(status, "erasure"));
+  const auto drives = drives_as_reached(status);
+  std::string text = fmt::format("cluster   {}, erasure coding {}\n", text_at(status, "cluster"), coding_text(status));
   text += site_line(status) + health_line(status);
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
@@ -326,7 +335,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
                                   (led ? "" : "; NO LEADER: too few voters are reachable") + "\n\n";
   text += problems_block(array_at(status, "problems"));
-  if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes) + "\n";
+  if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes, drives) + "\n";
   return {text + drives_table(drives)};
 }
 

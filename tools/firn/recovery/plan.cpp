@@ -82,6 +82,9 @@ std::string describe_restore(const Survey& survey, const SurveyedBackup& backup)
       "If a master key or the cluster key has changed since then, firnd needs the previous one too.",
       backup.name, survey.front().name(), survey.size() > 1 ? ", and let the other nodes copy it" : "",
       readable_utc(backup.time_ms));
+  if (survey.size() > 1 && !backup.erasure.empty()) {
+    text += fmt::format("\nNew objects are written as {}, the erasure coding at that time.", backup.erasure);
+  }
   if (find_led_node(survey) != nullptr) return text + "\nTHE STORE IS SERVING, and needs no recovery.";
   if (const SurveyedNode* const best = find_most_advanced(survey)) {
     text += best->log_entries() < backup.log_entries

@@ -27,6 +27,7 @@ struct SurveyedBackup {
   std::string name = {};  ///< Empty if there is none.
   std::uint64_t log_entries = 0;
   UnixMs time_ms = 0;
+  std::string erasure = {};  ///< The coding of new objects at that time.
 };
 
 /// `newest` is the last scheduled backup. It is restored if every node's metadata is older.

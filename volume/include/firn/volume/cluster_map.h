@@ -23,8 +23,9 @@ struct DriveEntry {
   Uuid uuid;           ///< The physical drive now at this index. A replacement has a new UUID.
   std::string domain;  ///< Failure domain: the node; in the embedded default each drive is its own.
   DriveState state = DriveState::in;
-  std::string zone = {};  ///< Its node's zone, once all nodes have reported one.
-  bool closing = false;   ///< Its node is about to stop.
+  std::string zone = {};      ///< Its node's zone, once all nodes have reported one.
+  bool closing = false;       ///< Its node is about to stop.
+  bool for_metadata = false;  ///< It is meant to hold metadata, and no shards.
 };
 
 /// A move of shard `shard` from this drive to the set's current member. Until it is done, earlier extents may have
@@ -45,6 +46,7 @@ struct StripeSet {
   std::vector<DriveIndex> members;
   bool open = true;  ///< New extents may be written to it.
   std::vector<Move> moves = {};
+  bool superseded = false;  ///< The cluster's coding has changed since, so it gets no new extents even in an outage.
 
   /// The last move of the shard; null when it never moved.
   const Move* find_move(std::uint8_t shard) const;
@@ -58,7 +60,10 @@ struct ClusterMap {
   Uuid cluster;
   std::map<DriveIndex, DriveEntry> drives;
   std::map<SetId, StripeSet> sets;
+  std::optional<erasure::Shape> changed_coding = {};
 
+  /// The coding of new extents outside an outage. The map must have a set.
+  erasure::Shape coding() const { return changed_coding ? *changed_coding : sets.begin()->second.shape; }
   const StripeSet* find_set(SetId id) const;
   bool is_in(DriveIndex drive) const;
   /// Shards of the set that lie on drives which are out.

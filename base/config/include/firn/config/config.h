@@ -20,7 +20,8 @@ namespace firn::config {
 /// The validated configuration of `firnd`. Nothing else determines its behaviour.
 struct Config {
   std::vector<std::filesystem::path> drives;  ///< Absolute, in the order given: the first start numbers them so.
-  std::optional<erasure::Shape> erasure;      ///< If unset, the stored shape, or the default at the first start.
+  std::vector<std::filesystem::path> metadata_drives;  ///< They are also the last of `drives`.
+  std::optional<erasure::Shape> erasure;  ///< If unset, the stored shape, or the default at the first start.
   /// The coding of a new store if `erasure` is unset. Unlike that, it need not match an existing store.
   std::optional<erasure::Shape> initial_erasure;
   struct Parity {

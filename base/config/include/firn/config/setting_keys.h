@@ -126,6 +126,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   backup_role_arn,
   backup_proxy,
   backup_virtual_host,
+  metadata_drives,
   kCount,
 };
 inline constexpr std::size_t kKeys = static_cast<std::size_t>(Key::kCount);

@@ -30,8 +30,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
     {Key::drives, Kind::words, "drives", "FIRN_DRIVES", "MINIO_VOLUMES", "drives", "DIR...", "",
      "Drive directories, one per drive. {1...4} is expanded. The form http://HOST:PORT/DIR also lists the nodes."},
     {Key::erasure, Kind::text, "erasure", "FIRN_ERASURE", "", "erasure", "K+M", "",
-     "Data and parity shards of every object. Default: 4+2; 3+2 on five drives; 2+2 on four. Fixed at the first "
-     "start."},
+     "Data and parity shards of a new store. Default: 4+2; 3+2 on five drives; 2+2 on four. It must stay the same, "
+     "also after firn erasure set."},
     {Key::listen, Kind::text, "listen", "FIRN_LISTEN", "MINIO_ADDRESS", "listen", "HOST:PORT", "127.0.0.1:9000",
      "Address of the S3 endpoint."},
     {Key::root_user, Kind::secret, "", "FIRN_ROOT_USER", "MINIO_ROOT_USER", "root_user", "NAME", "",
@@ -278,6 +278,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "Reach the backup bucket through this HTTP proxy."},
     {Key::backup_virtual_host, Kind::boolean, "backup-virtual-host", "FIRN_BACKUP_VIRTUAL_HOST", "",
      "backup_virtual_host", "", "false", "Name the backup bucket in the host, and not in the path."},
+    {Key::metadata_drives, Kind::words, "metadata-drives", "FIRN_METADATA_DRIVES", "", "metadata_drives", "DIR...", "",
+     "Drives for the metadata alone, such as flash beside hard disks: 2 in a cluster node, or parity + 1."},
 }};
 
 inline constexpr const Setting& setting(Key key) { return kSettings[static_cast<std::size_t>(key)]; }

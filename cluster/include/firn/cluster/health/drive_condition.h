@@ -34,6 +34,12 @@ class ConditionMeter {
   unsigned penalty_samples_ = 0;
 };
 
+/// Whether `drives_to_close` should see the drive. Healthy flash would make a majority of busy disks look like
+/// outliers.
+inline bool is_compared(const DriveCondition& condition, bool for_metadata) {
+  return !for_metadata || condition != DriveCondition{};
+}
+
 /// The full drives, and the slow ones unless half of all drives stall: then the cause is the load.
 std::set<DriveIndex> drives_to_close(const std::map<DriveIndex, DriveCondition>& drives_in);
 

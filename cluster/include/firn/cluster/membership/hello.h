@@ -40,6 +40,7 @@ struct Hello {
     std::uint64_t capacity_bytes = 0;  ///< File system size. 0: not reported, as in older releases.
     bool keeps_metadata = true;        ///< An initial or promoted drive of the node. Absent in older releases.
     DriveCondition condition = {};
+    bool for_metadata = false;  ///< It is listed in --metadata-drives.
     friend bool operator==(const Drive&, const Drive&) = default;
   };
   std::vector<Drive> drives;               ///< Its own, once they are open.
@@ -73,6 +74,7 @@ struct Hello {
   std::vector<DriveIndex> conflicts;  ///< The asker's `formatted` numbers that this map assigns to other nodes.
 
   bool unsettled = false;  ///< It has a reason to hold a rollout.
+  bool stale = false;      ///< Its metadata is from before a recovery.
 
   /// The drives that new extents avoid. Only the leader sends this.
   std::optional<std::vector<DriveIndex>> closed_drives = {};

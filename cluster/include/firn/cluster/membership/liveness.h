@@ -52,10 +52,11 @@ class Liveness {
     std::vector<DriveIndex> closing, reopening;
     std::vector<std::pair<DriveIndex, std::uint64_t>> capacities;  ///< The sizes to record, in bytes.
     std::vector<std::pair<NodeId, std::string>> zones;
+    std::vector<std::pair<DriveIndex, bool>> for_metadata = {};  ///< Drives whose node gives them another role.
     std::vector<std::set<DriveIndex>> cut_off;  ///< Each: in, and not reached by some node, which needs sets without.
     bool empty() const {
       return out.empty() && in.empty() && closing.empty() && reopening.empty() && capacities.empty() && zones.empty() &&
-             cut_off.empty();
+             for_metadata.empty() && cut_off.empty();
     }
   };
   /// The drives of a node that is silent or not serving yet are marked out after `kSilenceMax`. This is immediate if it

@@ -20,6 +20,7 @@ namespace firn::server {
 
 struct NodeOptions {
   std::vector<std::filesystem::path> drives;
+  std::vector<std::filesystem::path> metadata_drives;  ///< They are also the last of `drives`.
   std::optional<erasure::Shape> erasure;
   std::uint64_t write_memory_bytes = 0;
   std::uint64_t metadata_cache_bytes = 0;

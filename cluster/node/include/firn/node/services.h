@@ -34,4 +34,7 @@ Task<FsckReport> run_fsck(const NodeServices& node, std::optional<DriveIndex> on
 /// numbers are free nor which drives are empty. On io thread 0.
 Task<> check_reconciled(const NodeServices& node);
 
+/// Whether this node has learned that the cluster was recovered without it. Any thread.
+bool has_stale_metadata(const NodeServices& node);
+
 }  // namespace firn::server

@@ -19,10 +19,12 @@ volume::ClusterMap to_cluster_map(const metadata::MapRecord& record);
 
 /// A standalone server's first map, with each drive as a failure domain. Each set starts one drive further, which
 /// balances data and reads. There are several sets per drive, so that they can later be spread over a cluster.
-metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape);
+/// The last `metadata_drives` drives get no shards.
+metadata::MapRecord first_map(const Uuid& cluster, const std::vector<Uuid>& drives, erasure::Shape shape,
+                              std::size_t metadata_drives = 0);
 
 /// Weights the drives by size once all that are not draining have reported one, and equally until then. If zones are in
-/// use, nodes without a zone are excluded.
+/// use, nodes without a zone are excluded. A metadata drive counts as draining.
 std::vector<PlacementDrive> placement_drives(const std::vector<metadata::DriveRecord>& drives);
 
 /// The target number of sets for this many drives. There may be up to as many temporary sets in addition.
@@ -34,8 +36,12 @@ std::size_t places_on(const metadata::MapRecord& map, DriveIndex drive);
 metadata::MapRecord first_map(const Uuid& cluster, std::vector<metadata::DriveRecord> drives, erasure::Shape shape);
 
 erasure::Shape shape_of(const metadata::SetRecord& set);
-/// The cluster's coding: that of its first set.
+/// The cluster's current coding.
 erasure::Shape shape_of(const metadata::MapRecord& map);
+/// Whether the set has neither the current coding nor its narrow one. Such a set gets no new extents.
+bool is_superseded(const metadata::MapRecord& map, const metadata::SetRecord& set);
+/// How many regular sets of the current coding the cluster lacks for its drives that are in.
+std::size_t missing_sets(const metadata::MapRecord& map);
 /// The coding of new sets over the drives that are in, without these: the cluster's own, or else the narrow one if an
 /// outage has left too few nodes. Nothing if no such set would survive the loss of another node.
 std::optional<erasure::Shape> shape_for_outage(const metadata::MapRecord& map, const std::set<DriveIndex>& without,
@@ -63,6 +69,8 @@ class MapChange {
   void set_capacity(DriveIndex drive, std::uint64_t bytes);
   /// Sets the zone of all the node's drives.
   void set_zone(NodeId node, const std::string& zone);
+  /// A metadata drive gives up its shards, as a draining one does. Does nothing below kLevelOfMetadataDrives.
+  void set_for_metadata(DriveIndex drive, bool for_metadata);
   /// Replaces the drive with an empty one, which stays out until its missing shards are rebuilt.
   void replace(DriveIndex drive, const Uuid& uuid);
 
@@ -81,6 +89,8 @@ class MapChange {
   void provide_sets(const std::set<DriveIndex>& without);
   /// Sets over all drives that stay, so that a cluster that has grown has enough of them.
   void add_sets(std::size_t count);
+  /// Makes `shape` the coding of new extents, and adds the sets that it lacks. No existing set changes its coding.
+  void set_coding(erasure::Shape shape);
   /// Adds a joining node with `drives` drives.
   void add_node(const metadata::NodeRecord& node, std::size_t drives);
   /// One drive more of a node: its index.

@@ -21,8 +21,8 @@ class DriveChanges {
   /// Opens what is in the drive's directory now: the same drive, or an empty replacement. A non-empty `directory`
   /// becomes the drive's directory, and must be in --drives at the next start. Rejected while the drive is healthy.
   Task<> replace(DriveIndex drive, std::filesystem::path directory);
-  /// Makes an empty directory a new drive of a cluster's node.
-  Task<> add(std::filesystem::path directory);
+  /// Makes an empty directory a new drive of a cluster's node. One of --metadata-drives is always `for_metadata`.
+  Task<> add(std::filesystem::path directory, bool for_metadata);
   /// Closes the drives that the cluster has retired, so that they can be unmounted. Does not wait for them.
   void release_retired();
   /// In the background: queues a replacement's missing shards for repair, then marks it in.
@@ -31,7 +31,7 @@ class DriveChanges {
 
  private:
   Task<> exchange(DriveIndex index, std::filesystem::path directory);
-  Task<> open_added(std::filesystem::path directory);
+  Task<> open_added(std::filesystem::path directory, bool for_metadata);
   Task<> open(DrivePlan::Place place);
   Task<> admit(DriveIndex index, Uuid uuid);
   boost::asio::awaitable<void> close(DriveIndex index);

@@ -28,6 +28,7 @@ struct FoundDirectory {
   /// The metadata tier has been on this drive: something may have been acknowledged.
   bool has_metadata = false;
   MetadataKind metadata = MetadataKind::unknown;
+  bool for_metadata = false;  ///< It is listed in --metadata-drives.
 };
 
 /// Whether the directory has a readable drive identity.
@@ -51,6 +52,7 @@ struct DrivePlan {
     Uuid drive;          ///< For `open`.
     std::string why;     ///< The reason for `without`.
     bool added = false;  ///< As `was_added`.
+    bool for_metadata = false;
   };
   bool first_start = false;
   /// The drives hold object records but no metadata. A fresh start would reuse their extent ids.
@@ -76,6 +78,8 @@ DrivePlan::Place place_of(DriveIndex index, const FoundDirectory& directory, boo
 Result<> check_contents(const FoundDirectory& directory);
 /// Rejects a drive that belongs to a different cluster than `first`.
 Result<> check_same_cluster(const FoundDirectory& directory, const FoundDirectory& first);
+/// Rejects a first start with metadata drives that are too few for all `copies`.
+Result<> check_metadata_drives(const std::vector<FoundDirectory>& found, std::size_t copies);
 /// Rejects a configured coding that differs from the one that the drives were formatted with.
 Result<> check_coding(std::optional<erasure::Shape> asked, erasure::Shape made_with);
 

@@ -36,6 +36,10 @@ class DriveTable {
   /// The drive has become a metadata drive. Its identity shows that only once it is opened again.
   void set_promoted(const Uuid& drive);
 
+  /// The local drive is one of --metadata-drives. It need not be open.
+  void set_for_metadata(DriveIndex drive);
+  bool is_for_metadata(DriveIndex drive) const;
+
   /// Replaces the conditions of the local drives, and the list of all drives that new extents avoid.
   void set_conditions(std::map<DriveIndex, DriveCondition> conditions, std::set<DriveIndex> closed);
   DriveCondition condition(DriveIndex drive) const;
@@ -48,7 +52,7 @@ class DriveTable {
   mutable std::mutex mutex_;  // Guards all members.
   Drives local_;
   std::map<DriveIndex, volume::RemoteDrive> remote_;
-  std::set<DriveIndex> replacing_, closed_;
+  std::set<DriveIndex> replacing_, closed_, for_metadata_;
   std::vector<Uuid> promoted_;
   std::map<DriveIndex, DriveCondition> conditions_;
   std::map<DriveIndex, std::uint64_t> capacities_;

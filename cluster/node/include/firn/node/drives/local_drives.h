@@ -56,12 +56,13 @@ class LocalDrives {
   const DrivePlan& plan() const { return plan_; }
   /// Null if the drive is not in the plan. Valid until the plan changes.
   const DrivePlan::Place* find_place(DriveIndex drive) const;
-  void add_place(DrivePlan::Place place) { plan_.places.push_back(std::move(place)); }
+  void add_place(DrivePlan::Place place);
   void remove_place(DriveIndex drive);
   /// Gives the drive this place's directory, and takes that directory from any other drive.
   void move_place(const DrivePlan::Place& place);
   /// Assigns directories without an identity to the `drives` that have no directory. Returns the drives that got one.
-  std::vector<DriveIndex> assign_unplaced(const std::vector<DriveIndex>& drives);
+  /// A directory of --metadata-drives goes only to a drive that `map` has in that role, and so does one of --drives.
+  std::vector<DriveIndex> assign_unplaced(const std::vector<DriveIndex>& drives, const metadata::MapRecord& map);
 
  private:
   Task<> format_planned();
