@@ -226,7 +226,8 @@ void Cluster::note_leases(const LogGroup::Entry& entry) {
   for (const auto& extent : body->extents) {
     if (writers_[extent.extent.lease] != writer) wrong("extent " + to_string(extent.extent) + " under another's lease");
     const auto* set = server::find_set(map_, extent.set);
-    if (set != nullptr && server::shape_of(*set) != kShape) ++outcome.narrow_extents;
+    if (set == nullptr || server::shape_of(*set) == kShape) continue;
+    ++(set->stopgap ? outcome.narrow_extents : outcome.recoded_extents);
   }
 }
 
@@ -235,6 +236,7 @@ void Cluster::note_moves(std::uint64_t index) {
   if (!log.entries()[index - 1].map) return;
   const auto& after = *log.entries()[index - 1].map;
   for (const auto& set : after.sets) {
+    if (set.open && server::is_superseded(after, set)) wrong("a set of an earlier coding is open");
     const auto* before = server::find_set(map_, set.id);
     if (before == nullptr) continue;
     for (const auto& move : set.moves) {
@@ -295,9 +297,10 @@ static std::size_t fewest_fatal_drives(const metadata::SetRecord& set) {
     drives.push_back(places_of(set, shard).back());
     drive_bits.push_back(1U << (std::ranges::find(drives, drives.back()) - drives.begin()));
   }
+  if (std::set(drives.begin(), drives.end()).size() == drives.size()) return set.parity_shards + std::size_t{1};
   std::size_t fewest = SIZE_MAX;
   for (std::uint32_t chosen = 0; chosen < 1U << drives.size(); ++chosen) {
-    if (std::popcount(chosen) <= set.parity_shards) continue;
+    if (std::popcount(chosen) != set.parity_shards + 1) continue;
     std::uint32_t lost = 0;
     for (std::size_t shard = 0; shard < drives.size(); ++shard) {
       if ((chosen >> shard & 1U) != 0) lost |= drive_bits[shard];
@@ -324,7 +327,7 @@ static std::set<SetId> fragile_sets(const metadata::MapRecord& map) {
 /// The count of objects below full redundancy, recounted from the objects themselves.
 void Cluster::check_count() {
   const auto& now = map();
-  const std::set<SetId> fragile = fragile_sets(now);
+  if (std::exchange(fragile_version_, now.version) != now.version) fragile_ = fragile_sets(now);
   std::uint64_t below = 0;
   for (std::size_t i = 0; i < Clients::kKeys; ++i) {
     const auto found = metadata::query::find_object(log.state(), Clients::bucket(), Clients::key(i), false);
@@ -332,7 +335,7 @@ void Cluster::check_count() {
     below += std::ranges::any_of(found->object.slices, [&](const metadata::Slice& slice) {
       if (slice.is_inline()) return false;
       const auto* set = server::find_set(now, slice.set);
-      bool out = fragile.contains(set->id);
+      bool out = fragile_.contains(set->id);
       for (std::uint8_t shard = 0; shard < set->members.size(); ++shard) {
         const auto places = places_of(*set, shard);
         out |= std::ranges::any_of(places, [&](auto drive) { return server::find_drive(now, drive)->out; });
@@ -385,18 +388,21 @@ std::string Cluster::find_uneven() const {
     if (!drive.leaving || server::places_on(map_, drive.index) == 0) continue;
     return "drive " + std::to_string(drive.index.value) + " leaves and is not empty";
   }
-  if (server::domains_suffice(server::zones_of(map_).size(), kShape) && progress.sets_in_a_zone > 0) {
+  if (server::domains_suffice(server::zones_of(map_).size(), server::shape_of(map_)) && progress.sets_in_a_zone > 0) {
     return std::to_string(progress.sets_in_a_zone) + " sets are lost with a zone";
   }
   auto records = map_.drives;
   std::erase_if(records, &metadata::DriveRecord::leaving);
   const auto staying = server::placement_drives(records);
-  const auto sets = std::ranges::count(map_.sets, false, &metadata::SetRecord::stopgap);
-  const auto shares = server::fair_shares(staying, kShape, static_cast<std::size_t>(sets));
+  const auto is_current = [this](const auto& set) {
+    return !set.stopgap && server::shape_of(set) == server::shape_of(map_);
+  };
+  const auto sets = std::ranges::count_if(map_.sets, is_current);
+  const auto shares = server::fair_shares(staying, server::shape_of(map_), static_cast<std::size_t>(sets));
   for (std::size_t i = 0; i < shares.size(); ++i) {
     std::size_t places = 0;
     for (const auto& set : map_.sets) {
-      if (!set.stopgap) places += static_cast<std::size_t>(std::ranges::count(set.members, staying[i].index));
+      if (is_current(set)) places += static_cast<std::size_t>(std::ranges::count(set.members, staying[i].index));
     }
     if (std::abs(static_cast<double>(places) - shares[i]) <= 1) continue;
     return "drive " + std::to_string(staying[i].index.value) + " has " + std::to_string(places) +

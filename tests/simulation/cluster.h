@@ -90,6 +90,8 @@ class Cluster {
   metadata::MapRecord map_;   // As of the newest entry.
   std::uint64_t judged_ = 0;  // Which version of it was looked at by `level`.
   std::string uneven_;
+  std::uint64_t fragile_version_ = 0;  // The version of the map that `fragile_` is for.
+  std::set<SetId> fragile_;
 };
 
 }  // namespace firn::simulation

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "firn/cluster/rebalance/codings.h"
 #include "firn/placement/map_lookup.h"
 
 namespace firn::simulation {
@@ -17,6 +18,25 @@ constexpr std::uint32_t kNodesMax = 7;
 bool holds_nothing(const metadata::MapRecord& map, DriveIndex drive) { return server::places_on(map, drive) == 0; }
 
 }  // namespace
+
+boost::asio::awaitable<void> change_codings(Cluster& cluster, Random random, const bool& ended) {
+  // The faults destroy up to two shards.
+  constexpr erasure::Shape kCodings[]{{2, 2}, {3, 2}, {4, 2}, {6, 2}, {3, 3}, {5, 3}, {6, 3}, {8, 3}, {4, 4}};
+  // Each adds its sets, which every check then walks.
+  constexpr std::size_t kNewCodingsMax = 2;
+  std::vector<erasure::Shape> used(1, server::kDefaultShape);
+  while (!ended) {
+    co_await sleep(std::chrono::milliseconds(random.between(200, 4'000)));
+    Node* const node = cluster.any_node(random);
+    if (ended || node == nullptr) continue;
+    const bool is_new = used.size() <= kNewCodingsMax;
+    const erasure::Shape shape = is_new ? kCodings[random.below(std::size(kCodings))] : used[random.below(used.size())];
+    const server::CodingRequest request{.shape = shape, .force = true, .feature_level = metadata::kFeatureLevel};
+    const auto changed = co_await server::change_coding(node->keeper(), request);
+    if (changed && std::ranges::count(used, shape) == 0) used.push_back(shape);
+    co_await cluster.follow_map();
+  }
+}
 
 boost::asio::awaitable<void> Operator::run(const bool& ended) {
   while (!ended) {

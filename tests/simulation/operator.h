@@ -28,4 +28,7 @@ class Operator {
   Random random_;
 };
 
+/// Asks any node for another erasure coding every few seconds, until `ended`.
+boost::asio::awaitable<void> change_codings(Cluster& cluster, Random random, const bool& ended);
+
 }  // namespace firn::simulation

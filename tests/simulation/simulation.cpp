@@ -137,10 +137,14 @@ boost::asio::awaitable<Outcome> simulate(Runtime& runtime, Scenario scenario) {
   std::optional<Operator> growth;
   if (scenario.moves) growth.emplace(cluster, cluster.random.fork());
   bool ended = false;
-  std::size_t helpers = scenario.moves ? 3 : 2;
+  std::size_t helpers = 2 + (scenario.moves ? 1 : 0) + (scenario.codings ? 1 : 0);
   boost::asio::co_spawn(runtime.io(0), counted(check_again_and_again(cluster, ended), helpers), rethrow);
   boost::asio::co_spawn(runtime.io(0), counted(faults.run(ended), helpers), rethrow);
   if (growth) boost::asio::co_spawn(runtime.io(0), counted(growth->run(ended), helpers), rethrow);
+  if (scenario.codings) {
+    boost::asio::co_spawn(runtime.io(0), counted(change_codings(cluster, cluster.random.fork(), ended), helpers),
+                          rethrow);
+  }
   std::size_t working = scenario.clients;
   for (std::size_t i = 0; i < scenario.clients; ++i) {
     boost::asio::co_spawn(runtime.io(0), counted(clients.run(scenario.operations), working), rethrow);

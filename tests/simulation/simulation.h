@@ -22,6 +22,7 @@ struct Scenario {
   bool varied = false;       ///< Drives are of different sizes, and nodes stand in three zones.
   bool three_nodes = false;  ///< Else four or six.
   bool drives_lie = false;   ///< A sync that was answered may be lost.
+  bool codings = false;      ///< The erasure coding changes.
 };
 
 struct Outcome {
@@ -36,9 +37,10 @@ struct Outcome {
   std::uint64_t removed = 0;  ///< Extents, by one drive each.
   std::uint64_t moved = 0;    ///< Shards of sets, to another drive.
   std::uint64_t given_up = 0;
-  std::uint64_t narrow_extents = 0;  ///< Committed in sets with the narrow coding.
-  std::uint64_t grown = 0;           ///< Nodes and drives that were added, drained or retired.
-  double seconds = 0;                ///< Simulated time.
+  std::uint64_t narrow_extents = 0;   ///< Committed in sets with the narrow coding.
+  std::uint64_t grown = 0;            ///< Nodes and drives that were added, drained or retired.
+  std::uint64_t recoded_extents = 0;  ///< Committed in regular sets of another coding than the first.
+  double seconds = 0;                 ///< Simulated time.
 };
 
 /// Runs one cluster with its clients and faults, heals it, and checks the final state. On io thread 0 of `runtime`,

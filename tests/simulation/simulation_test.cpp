@@ -85,6 +85,7 @@ void run_seeds(Scenario scenario, const Seeds& asked) {
     total.moved += outcome.moved;
     total.given_up += outcome.given_up;
     total.narrow_extents += outcome.narrow_extents;
+    total.recoded_extents += outcome.recoded_extents;
     total.events += outcome.events;
     total.seconds += outcome.seconds;
   }
@@ -93,6 +94,8 @@ void run_seeds(Scenario scenario, const Seeds& asked) {
   EXPECT_GT(total.acknowledged, total.operations / 4);
   EXPECT_TRUE(seeds != asked.in_tests || (total.moved > 0) == scenario.moves);
   EXPECT_TRUE(seeds != asked.in_tests || !scenario.three_nodes || total.narrow_extents > 0);
+  if (scenario.codings) std::cout << total.recoded_extents << " extents had a changed coding\n";
+  EXPECT_TRUE(seeds < asked.in_tests || (total.recoded_extents > 0) == scenario.codings);
 }
 
 TEST(Simulation, KeepsEveryPromiseUnderFaults) { run_seeds({}, kPlain); }
@@ -109,6 +112,14 @@ TEST(Simulation, KeepsEveryPromiseOnThreeNodesWhileItGrowsAndShrinks) {
 
 TEST(Simulation, KeepsEveryPromiseWithZonesAndDrivesOfDifferentSizes) {
   run_seeds({.moves = true, .varied = true}, kGrowing);
+}
+
+TEST(Simulation, KeepsEveryPromiseWithChangingCodingsUnderFaults) {
+  run_seeds({.codings = true}, {kPlain.variable, kPlain.in_tests / 4});
+}
+
+TEST(Simulation, KeepsEveryPromiseWithChangingCodingsWhileItGrowsAndShrinks) {
+  run_seeds({.moves = true, .varied = true, .codings = true}, {kGrowing.variable, 1});
 }
 
 /// Regression seeds: repair accepted unsynced records as good; and a drive marked in during reclamation missed removals
