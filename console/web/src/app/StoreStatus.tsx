@@ -2,7 +2,7 @@ import { Text } from "@mantine/core";
 import { Link } from "wouter";
 
 import { toneOf } from "../overview/Health";
-import { type OwnSite, type Problem, slowPollMs, useStatus } from "../overview/status";
+import { type OwnSite, type Problem, slowPollMs, useStatus, withoutConsequences } from "../overview/status";
 import {
   capitalize,
   formatCount,
@@ -75,7 +75,7 @@ export function StoreStatus({ onNavigate }: { onNavigate: () => void }) {
     <div className={classes.store}>
       {data.site && <Site site={data.site} />}
       <Link href="/" className={classes.health} onClick={onNavigate}>
-        <Problems problems={error ? undefined : data.problems} />
+        <Problems problems={error ? undefined : withoutConsequences(data.problems)} />
       </Link>
     </div>
   );

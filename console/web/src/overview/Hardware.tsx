@@ -34,8 +34,10 @@ const nodeColumns: Column<ClusterNode>[] = [
   { header: "Node", cell: (node) => (node.state === "here" ? `${node.node} (this node)` : node.node) },
   {
     header: "State",
-    cell: ({ state }) =>
-      state === "lost" ? <StatusBadge tone="bad">Unreachable</StatusBadge> : <StatusBadge tone="good">Up</StatusBadge>,
+    cell: ({ state, stale }) => {
+      if (stale) return <StatusBadge tone="bad">Stale</StatusBadge>;
+      return <StatusBadge tone={state === "lost" ? "bad" : "good"}>{state === "lost" ? "Unreachable" : "Up"}</StatusBadge>;
+    },
   },
   { header: "Drives online", cell: (node) => `${node.drives_in} of ${node.drives}` },
   { header: "Metadata", cell: (node) => (node.leads ? "leader" : node.votes ? "voter" : "non-voter") },
@@ -77,6 +79,7 @@ function DriveState({ drive }: { drive: DriveRow }) {
       <Group gap={4} wrap="nowrap">
         <StatusBadge tone={drive.state === "in" ? "good" : "bad"}>{stateLabels[drive.state]}</StatusBadge>
         {drive.leaving && <StatusBadge tone="info">Draining</StatusBadge>}
+        {drive.for_metadata && <StatusBadge tone="neutral">Metadata</StatusBadge>}
       </Group>
       <Outage drive={drive} />
     </>
@@ -101,8 +104,9 @@ function Outage({ drive: { state, why, out_since: since, path } }: { drive: Driv
   );
 }
 
-function DriveFill({ drive: { drive, allocated_bytes: used = 0, capacity_bytes: capacity } }: { drive: DriveRow }) {
-  if (!capacity) return "–";
+function DriveFill({ drive: row }: { drive: DriveRow }) {
+  const { drive, allocated_bytes: used = 0, capacity_bytes: capacity } = row;
+  if (!capacity || row.for_metadata) return "–";
   return (
     <Group gap="xs" wrap="nowrap">
       <div style={{ flex: 1 }}>

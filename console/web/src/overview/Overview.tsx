@@ -8,7 +8,7 @@ import { Jobs, useJobs } from "./Jobs";
 import { Recovery } from "./Recovery";
 import { Sites } from "./Sites";
 import { Start } from "./Start";
-import { useStatus } from "./status";
+import { useStatus, withoutConsequences } from "./status";
 import { Totals, useUsage } from "./Summary";
 import { Tables } from "./Tables";
 import { Traffic, useTraffic } from "./Traffic";
@@ -33,7 +33,7 @@ function Sections() {
       {(status) => (
         <>
           {/* An old "all is well" must not stay on the screen while the server is down. */}
-          {!statusQuery.error && <Health problems={status.problems} />}
+          {!statusQuery.error && <Health problems={withoutConsequences(status.problems)} />}
           <Totals status={status} usage={usage} />
           <PanelGrid columnWidthMin={440}>
             <Tables />

@@ -14,7 +14,7 @@ export function capacityOf({ drives, erasure, growth }: Status): Capacity {
   const freeByFileSystem = new Map<string, number>();
   for (const drive of drives) {
     const { capacity_bytes: capacity, allocated_bytes: allocated = 0 } = drive;
-    if (capacity === undefined || drive.state !== "in" || drive.leaving) continue;
+    if (capacity === undefined || drive.state !== "in" || drive.leaving || drive.for_metadata) continue;
     const key = drive.file_system === undefined ? `drive ${drive.drive}` : `${drive.node} ${drive.file_system}`;
     freeByFileSystem.set(key, Math.max(freeByFileSystem.get(key) ?? 0, capacity - allocated));
     used += allocated;

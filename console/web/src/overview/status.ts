@@ -11,6 +11,8 @@ export interface Drive {
   why?: string;
   out_since?: string;
   leaving?: boolean;
+  /** It holds metadata, and no shards. */
+  for_metadata?: boolean;
   /** The number of shard slots on the drive, in a cluster. */
   places?: number;
   file_system?: string;
@@ -30,6 +32,8 @@ export interface ClusterNode {
   leads: boolean;
   drives: number;
   drives_in: number;
+  /** Its metadata is from before a recovery. */
+  stale?: boolean;
 }
 
 /** An entry of the health list. */
@@ -40,6 +44,13 @@ export interface Problem {
   subject: string;
   message: string;
   remedy: string;
+  /** The entry that this one follows from. */
+  caused_by?: { code: string; subject: string };
+}
+
+/** Leaves out the warnings that only follow from another entry. */
+export function withoutConsequences(problems: Problem[] | undefined) {
+  return problems?.filter((problem) => !problem.caused_by || problem.severity === "critical");
 }
 
 export interface OwnSite {
