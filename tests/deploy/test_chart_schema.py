@@ -42,6 +42,7 @@ RELEASED = sorted(pathlib.Path(__file__).parent.glob("values-*.yaml"))
     ("mode=standalone,replicas=4", "standalone mode has one node"),
     ("mode=standalone,drivesPerNode=3", "set erasure=1+2"),
     ("mode=standalone,drivesPerNode=4,erasure=4+2", "needs 6 drives"),
+    ("mode=standalone,metadataVolumes.enabled=true", "needs several data volumes"),
     ("mode=standalone,erasure=8+4", "a single volume holds 6"),
     ("rootPassword=short", "rootPassword: use at least 8"),
     ("rootPassword=correct horse battery", "printable ASCII characters without spaces"),

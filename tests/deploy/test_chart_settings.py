@@ -142,3 +142,18 @@ def test_the_network_policy_admits_further_clients():
     rules = only(rendered("--set=networkPolicy.allowExternal=false,networkPolicy.extraIngress[0].ports[0].port=s3"),
                  "NetworkPolicy")["spec"]["ingress"]
     assert "from" in rules[0] and rules[-1] == {"ports": [{"port": "s3"}]}
+
+
+@pytest.mark.parametrize("values, count", [("mode=distributed", 2), ("mode=standalone,drivesPerNode=8,erasure=5+3", 4)])
+def test_metadata_volumes_have_their_own_class_and_setting(values, count):
+    documents = rendered("--set", f"{values},persistence.storageClass=disk",
+                         "--set", "metadataVolumes.enabled=true,metadataVolumes.storageClass=flash")
+    assert [fault for document in documents for fault in document_faults(document)] == []
+    claims = {claim["metadata"]["name"]: (claim["spec"]["storageClassName"],
+                                          claim["spec"]["resources"]["requests"]["storage"])
+              for claim in only(documents, "StatefulSet")["spec"]["volumeClaimTemplates"]}
+    names = [f"meta{number}" for number in range(1, count + 1)]
+    assert [name for name, claim in claims.items() if claim == ("flash", "100Gi")] == names
+    assert claims["data1"][0] == "disk"
+    assert {mount["mountPath"] for mount in container(documents)["volumeMounts"]} >= {f"/{name}" for name in claims}
+    assert environment(documents)["FIRN_METADATA_DRIVES"] == f"/meta{{1...{count}}}"

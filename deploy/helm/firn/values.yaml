@@ -18,7 +18,7 @@ mode: distributed
 replicas:
 # Volumes for each node. Default: 4, or 1 in standalone mode. Fixed at the installation.
 drivesPerNode:
-# Data and parity shards, such as 8+4. Default: 4+2. Fixed at the first start.
+# Data and parity shards at the first start, such as 8+4. Default: 4+2. Keep it after `firn erasure set`.
 erasure: ""
 
 # Adds this release as a node pool to a cluster in the same namespace: docs/operations/deploying.md.
@@ -77,6 +77,13 @@ persistence:
   accessMode: ReadWriteOnce
   size: ""  # Size of each volume. Default: 1Ti, or 50Gi in standalone mode.
   annotations: {}
+
+# Further volumes for the metadata alone, such as flash beside hard disks: docs/operations/metadata-drives.md.
+# A node gets two, and a standalone server one more than its parity. Fixed at the installation.
+metadataVolumes:
+  enabled: false
+  storageClass: ""
+  size: ""  # Size of each volume. Default: 100Gi.
 
 service:
   type: ClusterIP

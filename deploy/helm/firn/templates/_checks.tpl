@@ -26,6 +26,7 @@
 {{- include "firn.checkVolumeSize" . -}}
 {{- include "firn.checkVolumeSizeIsKept" . -}}
 {{- include "firn.checkStorageClassIsKept" . -}}
+{{- include "firn.checkMetadataVolumes" . -}}
 {{- end -}}
 
 {{/* The drives of one mode do not start in the other. Charts before 0.3.0 ignored `mode`. */}}
@@ -78,9 +79,22 @@
 {{- define "firn.checkStorageClassIsKept" -}}
 {{- if include "firn.neverFormed" . -}}
 {{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .)) -}}
-{{- if ne (.spec.storageClassName | default "") ($.Values.persistence.storageClass | default "") -}}
-{{- fail "persistence.storageClass: the class of a claim cannot change. If this is a new installation, uninstall it, delete its claims, and install it again" -}}
+{{- $values := ternary $.Values.metadataVolumes $.Values.persistence (hasPrefix "meta" .metadata.name) | default dict -}}
+{{- if ne (.spec.storageClassName | default "") ($values.storageClass | default "") -}}
+{{- fail (printf "%s.storageClass: the class of a claim cannot change. If this is a new installation, uninstall it, delete its claims, and install it again" (ternary "metadataVolumes" "persistence" (hasPrefix "meta" .metadata.name))) -}}
 {{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{- define "firn.checkMetadataVolumes" -}}
+{{- $wanted := include "firn.metadataVolumes" . | int -}}
+{{- if and $wanted (include "firn.singleVolume" .) -}}
+{{- fail "metadataVolumes: a standalone server needs several data volumes for that. Raise drivesPerNode" -}}
+{{- end -}}
+{{- with dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "firn.fullname" .)) -}}
+{{- if ne (hasPrefix "meta" (last .).metadata.name) (gt $wanted 0) -}}
+{{- fail "metadataVolumes.enabled: the claims of a StatefulSet cannot change. Add a node pool with the new volumes, and drain this one" -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

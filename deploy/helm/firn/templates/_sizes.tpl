@@ -17,6 +17,17 @@
 {{- include "firn.text" (list "persistence.size" .Values.persistence.size) | default (ternary "1Ti" "50Gi" (empty (include "firn.standalone" .))) -}}
 {{- end -}}
 
+{{/* One for each copy of the metadata, or 0. */}}
+{{- define "firn.metadataVolumes" -}}
+{{- if not (.Values.metadataVolumes | default dict).enabled -}}0
+{{- else if include "firn.standalone" . -}}{{ .Values.erasure | default "4+2" | splitList "+" | last | atoi | add1 }}
+{{- else -}}2{{- end -}}
+{{- end -}}
+
+{{- define "firn.metadataVolumeSize" -}}
+{{- include "firn.text" (list "metadataVolumes.size" (.Values.metadataVolumes | default dict).size) | default "100Gi" -}}
+{{- end -}}
+
 {{/* Not empty if a standalone server keeps its six drives as directories of one volume. */}}
 {{- define "firn.singleVolume" -}}
 {{- if and (include "firn.standalone" .) (eq (include "firn.drivesPerNode" .) "1") }}true{{ end -}}

@@ -2,6 +2,14 @@
 {{- include "firn.check" . }}
 {{- $cluster := not (include "firn.standalone" .) }}
 {{- $drives := include "firn.drivesPerNode" . | int }}
+{{- $metadataDrives := include "firn.metadataVolumes" . | int }}
+{{- $volumes := list }}
+{{- range $drive := untilStep 1 (int (add1 $drives)) 1 }}
+{{- $volumes = append $volumes (dict "name" (printf "data%d" $drive) "class" $.Values.persistence.storageClass "size" (include "firn.volumeSize" $)) }}
+{{- end }}
+{{- range $drive := untilStep 1 (int (add1 $metadataDrives)) 1 }}
+{{- $volumes = append $volumes (dict "name" (printf "meta%d" $drive) "class" $.Values.metadataVolumes.storageClass "size" (include "firn.metadataVolumeSize" $)) }}
+{{- end }}
 {{- $stopWait := include "firn.stopWaitSeconds" . | int }}
 {{- /* An emptyDir counts as ephemeral storage, so a limit would evict the pods. */}}
 {{- $resources := deepCopy (.Values.resources | default dict) }}
@@ -146,6 +154,10 @@ spec:
             {{- end }}
             - name: {{ if include "firn.singleVolume" . }}FIRN_DATA{{ else }}FIRN_DRIVES{{ end }}
               value: {{ if gt $drives 1 }}{{ printf "/data{1...%d}" $drives | quote }}{{ else }}/data1{{ end }}
+            {{- if $metadataDrives }}
+            - name: FIRN_METADATA_DRIVES
+              value: {{ printf "/meta{1...%d}" $metadataDrives | quote }}
+            {{- end }}
             {{- if and $cluster (kindIs "slice" .Values.zones) }}
             - name: POD_NAME
               valueFrom:
@@ -270,8 +282,8 @@ spec:
               drop: [ALL]
             {{- toYaml .Values.containerSecurityContext | nindent 12 }}
           volumeMounts:
-            {{- range $drive := untilStep 1 (int (add1 $drives)) 1 }}
-            - {name: data{{ $drive }}, mountPath: /data{{ $drive }}}
+            {{- range $volumes }}
+            - {name: {{ .name }}, mountPath: /{{ .name }}}
             {{- end }}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/firn/tls, readOnly: true}
@@ -287,8 +299,8 @@ spec:
             secretName: {{ .Values.tls.certSecret }}
         {{- end }}
         {{- if not .Values.persistence.enabled }}
-        {{- range $drive := untilStep 1 (int (add1 $drives)) 1 }}
-        - name: data{{ $drive }}
+        {{- range $volumes }}
+        - name: {{ .name }}
           emptyDir: {}
         {{- end }}
         {{- end }}
@@ -298,19 +310,19 @@ spec:
       {{- end }}
   {{- if .Values.persistence.enabled }}
   volumeClaimTemplates:
-    {{- range $drive := untilStep 1 (int (add1 $drives)) 1 }}
+    {{- range $volumes }}
     - metadata:
-        name: data{{ $drive }}
+        name: {{ .name }}
         {{- with $.Values.persistence.annotations }}
         annotations: {{- include "firn.strings" . | nindent 10 }}
         {{- end }}
       spec:
         accessModes: [{{ $.Values.persistence.accessMode }}]
-        {{- with $.Values.persistence.storageClass }}
+        {{- with .class }}
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
           requests:
-            storage: {{ include "firn.volumeSize" $ | quote }}
+            storage: {{ .size | quote }}
     {{- end }}
   {{- end }}
