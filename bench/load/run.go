@@ -24,6 +24,7 @@ type summary struct {
 	Verified   int64   `json:"verified"` // Bytes compared with what was written.
 	Keys       int64   `json:"keys"`     // Listed (common prefixes count) or deleted in batches.
 	P50Ms      float64 `json:"p50_ms"`
+	P90Ms      float64 `json:"p90_ms"`
 	P99Ms      float64 `json:"p99_ms"`
 	MaxMs      float64 `json:"max_ms"`
 	ClientCPU  float64 `json:"client_cpu_seconds"`
@@ -109,6 +110,7 @@ func (s *summary) add(workers []*worker) {
 	}
 	sort.Slice(latencies, func(i, j int) bool { return latencies[i] < latencies[j] })
 	s.P50Ms = percentile(latencies, 50)
+	s.P90Ms = percentile(latencies, 90)
 	s.P99Ms = percentile(latencies, 99)
 	s.MaxMs = percentile(latencies, 100)
 }
