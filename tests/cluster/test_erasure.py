@@ -166,6 +166,7 @@ def test_a_cluster_grows_to_twelve_nodes_and_changes_to_eight_plus_three(make_cl
     assert "The metadata is recovered" in recover(first, "--backup", backup, "--accept-loss", plan).stdout
     assert first.status()["erasure"] == "4+2"
     check_all(cluster.nodes[5], old)
+    cleared(first, "reconciliation_pending", 300)
     finish(first, cluster.nodes)
     again = functools.partial(firn.run, "erasure", "set", "8+3")
     eventually(lambda: again().returncode == 0, 180, again)

@@ -11,7 +11,6 @@ import pytest
 
 from cluster.test_growth import settled
 from cluster.test_last_resorts import fill, forget_metadata, holds
-from cluster.test_metadata_copies import write_until_drives_are_out
 from cluster.test_recover import await_plan, back_up, recover
 from harness.failing_drives import DriveSet, Unavailable, remount
 from harness.firn import Firn
@@ -56,7 +55,8 @@ def test_a_cluster_keeps_its_metadata_on_flash_through_a_failure_and_a_new_node(
 
     number = number_of(node.metadata_drives[0])
     lose(node, 2)
-    write_until_drives_are_out(cluster, node, 1)
+    node.restart()
+    eventually(lambda: [each["subject"] for each in problems(first, "drive_out")] == [str(number)])
     entry = raised(first, "metadata_misplaced", "2")
     assert entry["caused_by"] == {"code": "drive_out", "subject": str(number)}
     assert first.below_full_redundancy() == 0
