@@ -67,6 +67,16 @@ INSTANTIATE_TEST_SUITE_P(Points, CrashPoint,
                            return name;
                          });
 
+/// In the other process, which it aborts if the copies stay elsewhere.
+void await_copies_on_half(TestNode& node, bool last) {
+  const std::uint16_t first = last ? 3 : 0;
+  const std::vector<DriveIndex> wanted{{first}, {std::uint16_t(first + 1)}, {std::uint16_t(first + 2)}};
+  const bool has_moved = node.wait_until([&] {
+    return node.node().status().members == wanted && !std::filesystem::exists(node.drive(5 - first) / "meta/log");
+  });
+  if (!has_moved || !node.failed_drives().empty()) std::abort();
+}
+
 TEST(Crash, LosesNothingAtAnyStepOfAMoveToPreferredDrives) {
   TestNode node(6, 2);
   CrashOutcome outcome;
@@ -79,13 +89,10 @@ TEST(Crash, LosesNothingAtAnyStepOfAMoveToPreferredDrives) {
     for (const unsigned hit : {1U, 3U}) {
       // Each round starts with all copies on one half of the drives, and moves them while it writes.
       prefer(prefers_last);
-      ASSERT_TRUE(node.start());
-      const std::uint16_t first = prefers_last ? 3 : 0, left = 3 - first;
-      const std::vector<DriveIndex> wanted{{first}, {std::uint16_t(first + 1)}, {std::uint16_t(first + 2)}};
-      ASSERT_TRUE(node.wait_until([&] {
-        return node.node().status().members == wanted && !std::filesystem::exists(node.drive(left + 2) / "meta/log");
-      }));
-      EXPECT_TRUE(node.failed_drives().empty());
+      CrashPlan settle{.puts_max = 1, .seed = seed()};
+      settle.before_put = [prefers_last](TestNode& running, unsigned) { await_copies_on_half(running, prefers_last); };
+      expect_survives(node, settle, outcome);
+      ASSERT_FALSE(outcome.crashed) << "the move did not end before " << point;
       prefer(prefers_last = !prefers_last);
       CrashPlan plan{.point = point, .hit = hit, .puts_max = 100'000, .seed = seed() + hit};
       expect_survives(node, plan, outcome);
