@@ -4,7 +4,7 @@ import pytest
 
 from harness.catalog import table_path
 from harness.firn import Firn
-from harness.health import cleared, problems, raised
+from harness.health import cleared, raised
 from harness.identities import allow, deny, make_user
 from harness.lifecycle_rules import put_rules, rule
 from harness.table_admin import AUTOMATIC, AdminError, TableAdmin, wait_for
@@ -149,7 +149,7 @@ def test_the_health_list_names_a_bucket_whose_cleanup_frees_nothing(make_server)
     table.admin.policy(table.bucket, delete_versions="off")
     cleared(server, "table_versions_kept")
     table.rest.ok("DELETE", table_path("t") + "?purgeRequested=true")
-    assert not problems(server, "table_versions_kept")
+    cleared(server, "table_versions_kept")
     table.admin.policy(table.bucket, delete_versions="default")
     raised(server, "table_versions_kept", table.bucket)
     put_rules(table.s3, table.bucket, rule("old", NoncurrentVersionExpiration={"NoncurrentDays": 7}))

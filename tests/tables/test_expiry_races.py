@@ -1,6 +1,8 @@
 """Commits that arrive between the plan of an expiry and its commit."""
 
+import gzip
 import itertools
+import json
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -49,10 +51,18 @@ def test_a_snapshot_that_is_published_during_an_expiry_stays(server):
     assert stream.committed_checkpoint(stream.job_id) == 1
 
 
+def count_snapshots(stream, location):
+    body = stream.server.client().get_object(Bucket=stream.warehouse, Key=location.split("/", 3)[3])["Body"].read()
+    return len(json.loads(gzip.decompress(body) if location.endswith(".gz.metadata.json") else body)["snapshots"])
+
+
 def test_an_expiry_names_the_metadata_file_directly_before_its_own(server):
     stream = Stream(server).create().register_history(20, 4_000_000)
     result = expire_behind_append(stream, *stream.checkpoint(), max_snapshots=15)
-    assert stream.refresh().metadata["metadata-log"][-1]["metadata-file"] in result["reason"]
+    # On several nodes, other commits may follow the expiry.
+    earlier = [each["metadata-file"] for each in stream.refresh().metadata["metadata-log"]]
+    last_complete = next(location for location in reversed(earlier) if count_snapshots(stream, location) > 20)
+    assert last_complete in result["reason"]
 
 
 def test_writers_that_commit_without_a_pause_do_not_starve_an_expiry(server, warehouse):

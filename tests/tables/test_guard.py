@@ -407,6 +407,7 @@ def test_expired_files_are_released_while_commits_continue(server, table):
     ]
     table.commit()
     remover = HandmadeTable(server, table.bucket)
+    remover.s3 = server.client(retries=3)  # On a busy machine, a release can outlast one request, which gets SlowDown.
 
     def append():
         while not stop.is_set():
