@@ -28,6 +28,7 @@ struct Rule {
 /// The first rule that holds applies. No chain of rules may lead from an entry back to itself.
 constexpr Rule kRules[]{
     {"metadata_no_leader", "node_stale", If::own_node},
+    {"metadata_no_leader", "writes_rejected", If::own_node},
     {"metadata_no_leader", "node_unreachable", If::majority},
     {"node_unreachable", "node_stale", If::same_subject},
     {"writes_rejected", "node_stale", If::same_subject},

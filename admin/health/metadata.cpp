@@ -17,6 +17,11 @@
 namespace firn::server::health {
 namespace {
 
+constexpr std::string_view kNodeRemedy =
+    "Bring back the failed drives of node {}, and restart it. If they are lost, first mount empty ones, and move "
+    "'meta' "
+    "aside on its other drives.";
+
 /// A drive that the operator has listed for metadata, and that the cluster map still has as a data drive.
 std::optional<DriveIndex> find_unrecorded_metadata_drive(const NodeServices& node) {
   for (const DrivePlan::Place& place : node.local_drives.plan().places) {
@@ -84,8 +89,8 @@ void check_own_metadata(const Context& context, const std::string& subject, Find
   if (full) findings.add("metadata_full", subject, name + " is out of space, and rejects requests that add data");
   if (failed) {
     findings.add_with_remedy("writes_rejected", subject, name + " has failed, and rejects changes until a restart",
-                             fmt::format("Bring back the failed drives{}, or mount empty ones. Then restart {}.",
-                                         context.on_node(), subject.empty() ? "firnd" : "that node"));
+                             subject.empty() ? "Bring back the failed drives, or mount empty ones. Then restart firnd."
+                                             : fmt::format(kNodeRemedy, subject));
   }
   if (fewest && fewest->is_degraded()) {
     findings.add("metadata_degraded", subject,

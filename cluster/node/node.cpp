@@ -108,6 +108,16 @@ Task<Uuid> gateway_id(const NodeServices& node) {
   co_return id;
 }
 
+/// A cluster node without enough of its metadata drives can get a new copy from the others.
+Error with_advice_for_a_node(Error failure) {
+  if (failure.code != Errc::durability_unavailable) return failure;
+  failure.detail +=
+      ". Check that --drives and --metadata-drives list all drives of this node. If drives are lost and the other "
+      "nodes serve, mount empty ones in their place, move 'meta' aside on all other drives of this node, and start it "
+      "again";
+  return failure;
+}
+
 }  // namespace
 
 Node::Node(Runtime& runtime, NodeOptions options)
@@ -166,7 +176,7 @@ Result<> Node::open_drives_and_metadata() {
   auto drives = opening.get();
   if (metadata) metadata_ = std::move(*metadata);
   if (!drives) return drives;  // This error comes first, as it names directories.
-  if (!metadata_) return metadata.error();
+  if (!metadata_) return cluster_ ? with_advice_for_a_node(metadata.error()) : metadata.error();
   for (const auto& place : plan.places) {
     const bool failed = place.action == DrivePlan::Action::open && !drives_.find(place.index);
     if (failed && !place.added) metadata_->drive_failed(place.index);

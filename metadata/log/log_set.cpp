@@ -64,8 +64,8 @@ Result<> LogSet::find(const Options& options) {
   }
   if (found.size() < living_min()) {
     return refused(std::to_string(found.size()) + " drives with a membership record are present, but " +
-                   std::to_string(living_min()) +
-                   " are needed to identify the latest; if drives were retired, list them again for this start");
+                   std::to_string(living_min()) + " are needed to identify the latest. The metadata was last on " +
+                   to_text(record_.members) + ". If drives were retired, list them again for this start");
   }
   std::vector<DriveIndex> absent = record_.members;
   std::erase_if(absent, [&](DriveIndex member) { return living_.contains(member); });

@@ -223,10 +223,12 @@ Result<std::vector<std::string>> StateGuard::join(const StateMirror::Member& mem
 }
 
 Result<std::vector<std::string>> StateGuard::join_held(const StateMirror::Member& member) {
-  TRY_LET(const std::vector<LiveFile> files, store_.live_files());
+  const Result<std::vector<LiveFile>> files = store_.live_files();
+  // An I/O error would be blamed on the drive that joins.
+  if (!files) return error(Errc::durability_unavailable, files.error().detail);
   const Marks marks = read_marks(*member.directory);
   StateMirror::Sums sums;
-  for (const LiveFile& file : files) {
+  for (const LiveFile& file : *files) {
     const auto sum = sum_of(file);
     if (sum) sums[file.name] = {.bytes = file.bytes, .xxh3 = *sum, .read_back = has_mark(marks, file)};
   }

@@ -173,6 +173,36 @@ def test_a_metadata_drive_is_listed_long_before_it_is_full(make_server, tmp_path
         server.kill()
 
 
+@pytest.mark.faults_only
+def test_the_remedy_for_two_lost_flash_drives_works(make_cluster, rng, tmp_path):
+    with file_systems(tmp_path, "cache", 2) as disks:
+        cluster = make_cluster()
+        first, node = cluster.nodes[:2]
+        data = list(node.drives)
+        node.with_metadata_drives(directories=disks.directories)
+        try:
+            bodies = fill(cluster.start(), rng, 6)
+            disks.cut()
+            eventually(lambda: first.wire().put("/bucket/probe", b"x") and problems(first, "writes_rejected"))
+            for observer in first, node:
+                eventually(lambda observer=observer: "move 'meta' aside" in problems(observer)[0]["remedy"], 60,
+                           lambda observer=observer: problems(observer))
+            assert "firn recover" not in Firn(node).text("status")
+        finally:
+            node.kill()
+    first.client(retries=8).delete_object(Bucket="bucket", Key="probe")
+    node.drives = list(data)
+    for flash in node.with_metadata_drives().metadata_drives:
+        flash.mkdir()
+    with pytest.raises(DidNotStart, match="last on drive [56].*move 'meta' aside on all other drives"):
+        node.start()
+    for drive in data:
+        (drive / "meta").rename(drive / "meta.aside")
+    is_on_flash(node.start())
+    healthy(first, 120)
+    holds(node, bodies)
+
+
 def steps_of_a_move(node, flash, disk):
     """What an observer sees, in order."""
     seen = node.log_text().count("metadata: log set")

@@ -149,7 +149,7 @@ def test_a_node_whose_drives_have_all_failed_is_told_to_restart(with_failing_dri
     observer = cluster.nodes[0]
     with faults.all_drives_lose_power(cluster, node, rng):
         remedy = await_only(observer, {"writes_rejected"}, lambda: write_some(observer))
-        assert remedy == "Bring back the failed drives on node 4, or mount empty ones. Then restart that node."
+        assert remedy.startswith("Bring back the failed drives of node 4, and restart it.")
     has_recovered(cluster, bodies)
 
 

@@ -49,18 +49,20 @@ Report render_replace(const boost::json::object& status, const Arguments& argume
   const auto drive = arguments.number("DRIVE");
   // After --wait the status may come from another node, which does not know the directory.
   const std::string directory = text_at(find_row(status, "drives", "drive", drive), "path");
+  const bool for_metadata = flag_in(find_row(status, "drives", "drive", drive), "for_metadata");
+  const char* const progress = for_metadata               ? "A copy of the metadata moves there."
+                               : arguments.flag("--wait") ? "Its shards are rebuilt."
+                                                          : "Run 'firn status' to follow the repair.";
   const std::string unknown = text_at(status, "why_unknown");
   const std::string degraded = unknown.empty() ? std::to_string(number_in(status, "objects_below_full_redundancy"))
                                                : "unknown (" + unknown + ")";
-  std::string lines = fmt::format(
-      "Drive {} is now {}. Objects below full redundancy: {}.\n{}\n", drive, directory.empty() ? "replaced" : directory,
-      degraded, arguments.flag("--wait") ? "Its shards are rebuilt." : "Run 'firn status' to follow the repair.");
+  std::string lines = fmt::format("Drive {} is now {}. Objects below full redundancy: {}.\n{}\n", drive,
+                                  directory.empty() ? "replaced" : directory, degraded, progress);
   if (const auto unreadable = unreadable_summary(status); !unreadable.empty())
     lines += "Objects: " + unreadable + ".\n";
   if (!arguments.text("PATH").empty())
-    lines += fmt::format(
-        "Replace the old directory in {} before you restart firnd.\n",
-        flag_in(find_row(status, "drives", "drive", drive), "for_metadata") ? "--metadata-drives" : "--drives");
+    lines += fmt::format("Replace the old directory in {} before you restart firnd.\n",
+                         for_metadata ? "--metadata-drives" : "--drives");
   return {lines};
 }
 

@@ -331,9 +331,10 @@ Report render_status(const boost::json::object& status, const Arguments&) {
     text += "rebalance " + rebalance_summary(status) + narrow_summary(object_at(status, "growth")) + "\n";
   const auto groups = array_at(status, "metadata_groups");
   const bool led = groups.empty() || number_in(groups.front().as_object(), "leader") != 0;
+  const bool lacks_voters = !led && !flag_in(object_at(status, "metadata"), "failed");
   text += groups.size() > 1 ? groups_lines(groups) + "\n"
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
-                                  (led ? "" : "; NO LEADER: too few voters are reachable") + "\n\n";
+                                  (lacks_voters ? "; NO LEADER: too few voters are reachable" : "") + "\n\n";
   text += problems_block(array_at(status, "problems"));
   if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes, drives) + "\n";
   return {text + drives_table(drives)};
