@@ -266,3 +266,16 @@ def test_nodes_of_two_clusters_get_no_plan(make_cluster):
         drive.with_suffix(".unmounted").rename(drive)
     first.launch()
     cluster.wait_until(lambda: "the cluster that you want to keep" in recover(first).stderr, 60)
+
+
+def test_a_node_that_joined_after_the_backup_rejoins(make_cluster, rng, tmp_path):
+    cluster = make_cluster(room=5).start()
+    first = cluster.nodes[0]
+    bodies = fill(cluster, rng, 6)
+    backup = back_up(first, tmp_path)
+    late = cluster.add_node().await_ready(120)
+    cluster.wait_until(lambda: cluster.drives_in() == 10, 60)
+    plan = await_plan(cluster, first, "Plan: restore", "--backup", backup)
+    assert "The metadata is recovered" in recover(first, "--backup", backup, "--accept-loss", plan).stdout
+    holds(late.await_ready(), bodies)
+    assert len(first.status()["nodes"]) == 5

@@ -178,7 +178,7 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
   LocalRestore local(arguments, environment);
   TRY_LET(const Survey survey, survey_or_read_drives(server, local, names_backup));
   const auto has_accepted = [&](const SurveyedNode& node) { return node.plan == accepted && node.state != "failed"; };
-  if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted);
+  if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted, survey);
 
   const RecoveryPlan::Kind needed = choose_plan(survey, names_backup).kind;
   SurveyedBackup backup;
@@ -202,7 +202,7 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
                         "the plan " + accepted + " is not the current one. Run `firn recover` to see it");
   }
   TRY(begin_plan(server, survey, plan, id, local));
-  if (survey.front().responds()) return follow_recovery(server, id);
+  if (survey.front().responds()) return follow_recovery(server, id, survey);
   return boost::json::object{{"awaits_start", id}};
 }
 

@@ -48,11 +48,11 @@ Result<std::string> advance_nodes(const AdminClient& server, const std::string& 
   return awaited;
 }
 
-Result<> await_nodes(const AdminClient& server, const std::string& plan, Progress& progress) {
+Result<> await_nodes(const AdminClient& server, const std::string& plan, const Survey& before, Progress& progress) {
   std::set<std::uint64_t> restarting;  // They have responded before, so their silence is a restart.
   std::string awaited;
   for (auto deadline = std::chrono::steady_clock::now();; std::this_thread::sleep_for(kRecoveryPoll)) {
-    const auto survey = survey_nodes(server);
+    const auto survey = survey_nodes(server, before);
     if (survey.code() == Errc::access_denied) return survey.error();
     std::string now_awaited = "Waiting for " + server.url() + " to start";
     if (survey) {
@@ -114,9 +114,9 @@ Result<> check_recovered(const AdminClient& server, const Survey& survey) {
 
 }  // namespace
 
-Result<boost::json::object> follow_recovery(const AdminClient& server, const std::string& plan) {
+Result<boost::json::object> follow_recovery(const AdminClient& server, const std::string& plan, const Survey& before) {
   Progress progress(server.terminal(), "Recovering", kRepeatHint);
-  TRY(await_nodes(server, plan, progress));
+  TRY(await_nodes(server, plan, before, progress));
   TRY_LET(const boost::json::object reconciliation, await_reconciliation(server, progress));
   boost::json::object result{{"reconciliation", reconciliation}};
   if (text_at(reconciliation, "state") != "done") return result;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <future>
+#include <map>
 #include <utility>
 
 #include "firn/base/try.h"
@@ -60,14 +61,20 @@ AdminClient client_of(const AdminClient& server, const SurveyedNode& node) {
   return node.address.empty() ? server : server.at(node.address);
 }
 
-Result<Survey> survey_nodes(const AdminClient& server) {
+Result<Survey> survey_nodes(const AdminClient& server, const Survey& earlier) {
   TRY_LET(const boost::json::object first, server.call("GET", "recovery", {}));
   Survey survey{read_surveyed_node(first)};
   std::vector<std::future<Result<boost::json::object>>> responses;
+  std::map<std::uint64_t, std::string> addresses;
   for (const auto& each : array_at(first, "members")) {
-    const SurveyedNode peer{.number = number_in(each.as_object(), "node"),
-                            .address = text_at(each.as_object(), "address")};
-    if (peer.number == survey.front().number) continue;
+    addresses.emplace(number_in(each.as_object(), "node"), text_at(each.as_object(), "address"));
+  }
+  for (const SurveyedNode& node : earlier) {
+    if (node.responds()) addresses.emplace(node.number, node.address);
+  }
+  addresses.erase(survey.front().number);
+  for (const auto& [number, address] : addresses) {
+    const SurveyedNode peer{.number = number, .address = address};
     survey.push_back(peer);
     responses.push_back(std::async(std::launch::async,
                                    [client = server.at(peer.address)] { return client.call("GET", "recovery", {}); }));

@@ -40,7 +40,8 @@ struct SurveyedNode {
 using Survey = std::vector<SurveyedNode>;
 
 /// Fails if `server` itself does not respond, or if the nodes have the metadata of different clusters.
-Result<Survey> survey_nodes(const AdminClient& server);
+/// The nodes of `earlier` are asked too, because restored metadata does not know those that joined after the backup.
+Result<Survey> survey_nodes(const AdminClient& server, const Survey& earlier = {});
 AdminClient client_of(const AdminClient& server, const SurveyedNode& node);
 
 /// Returns the node's state as one human-readable line.
