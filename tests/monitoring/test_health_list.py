@@ -63,7 +63,8 @@ def test_a_lost_drive_is_in_the_json_the_text_and_the_metric_until_it_is_replace
     listed = firn.json("status")["problems"]
     assert drive in listed, "its start stays"
     text = firn.text("status")
-    assert all(each[field] in text for each in listed for field in ("code", "message", "remedy"))
+    assert all(each[field] in text for each in listed for field in ("code", "remedy"))
+    assert drive["message"] in text and "It causes objects_degraded" in text
     assert {code: count for code, count in measured(own).items() if count} == {
         ("drive_out", "warning"): 1, ("objects_degraded", "warning"): 1}
 
