@@ -36,7 +36,9 @@ const nodeColumns: Column<ClusterNode>[] = [
     header: "State",
     cell: ({ state, stale }) => {
       if (stale) return <StatusBadge tone="bad">Stale</StatusBadge>;
-      return <StatusBadge tone={state === "lost" ? "bad" : "good"}>{state === "lost" ? "Unreachable" : "Up"}</StatusBadge>;
+      return (
+        <StatusBadge tone={state === "lost" ? "bad" : "good"}>{state === "lost" ? "Unreachable" : "Up"}</StatusBadge>
+      );
     },
   },
   { header: "Drives online", cell: (node) => `${node.drives_in} of ${node.drives}` },
