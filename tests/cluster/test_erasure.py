@@ -121,7 +121,9 @@ def survives_any(status, coding, failures):
 @pytest.mark.faults_only
 def test_a_cluster_grows_to_twelve_nodes_and_changes_to_eight_plus_three(make_cluster, checker, seed, rng, tmp_path):
     # No rebuild may stand in for the drives that the test removes.
-    cluster = make_cluster(room=12, flags=["--erasure", "4+2", "--repair-rate", "1MiB"]).start()
+    # After the restore, the reconciliation waits for --rebuild-after, because overwritten objects have lost shards.
+    flags = ["--erasure", "4+2", "--repair-rate", "1MiB", "--rebuild-after", "60s"]
+    cluster = make_cluster(room=12, flags=flags).start()
     old = put_some(cluster, rng, 20)
     trial = Trial(cluster, checker, tmp_path, seed).start()
     try:
