@@ -154,7 +154,8 @@ def test_free_space(start_server, tmp_path):
 
         guide.run("Find the space", seconds=60)
         guide.run("Expire old snapshots")
-        if s3.get_bucket_versioning(Bucket="lake").get("Status"):
+        is_versioned = bool(s3.get_bucket_versioning(Bucket="lake").get("Status"))
+        if is_versioned:
             guide.shell(re.search("In a versioned bucket, first run `(.+?)`", guide.text)[1])
         guide.run("Empty the trash")
         guide.run("Check that it worked")
@@ -169,7 +170,8 @@ def test_free_space(start_server, tmp_path):
         guide.run("Remove old versions and abandoned uploads", seconds=60)
         guide.run("Move cold data to another store", count=2)
         clock.advance(16 * 3600)
-        guide.run("Move cold data to another store", seconds=60)
+        # Under the production profile, the tier also has objects that wait for their deletion.
+        guide.run("Move cold data to another store", seconds=60, any_counts=is_versioned)
         wait_for(lambda: len(s3.list_object_versions(Bucket="logs")["Versions"]) == 1)
         wait_for(lambda: "Uploads" not in s3.list_multipart_uploads(Bucket="logs"))
         wait_for(lambda: s3.head_object(Bucket="lake", Key="q1.csv").get("StorageClass") == "COLD")

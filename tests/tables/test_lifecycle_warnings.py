@@ -21,7 +21,7 @@ def check(server, s3, warehouse):
     def run(*prefixes, status="Enabled"):
         rules = [expiry_rule(prefix, days=30) | {"Status": status} for prefix in prefixes]
         s3.put_bucket_lifecycle_configuration(Bucket=warehouse, LifecycleConfiguration={"Rules": rules})
-        return json.loads(Firn(server).run("lifecycle", "check", warehouse, "--json").stdout)
+        return json.loads(Firn(server).run("lifecycle", "check", warehouse, "--json", seconds=300).stdout)
 
     return run
 
