@@ -118,6 +118,15 @@ def survives_any(status, coding, failures):
     return all(sum(count for _, count in each.most_common(failures)) <= parity for each in counts)
 
 
+def delete_the_load(node):
+    """Its objects that were overwritten after the backup have lost their shards."""
+    s3 = node.client(retries=10)
+    for page in s3.get_paginator("list_objects_v2").paginate(Bucket="trial"):
+        s3.delete_objects(Bucket="trial", Delete={"Objects": [{"Key": each["Key"]} for each in page["Contents"]]})
+    for upload in s3.list_multipart_uploads(Bucket="trial").get("Uploads", []):
+        s3.abort_multipart_upload(Bucket="trial", Key=upload["Key"], UploadId=upload["UploadId"])
+
+
 @pytest.mark.faults_only
 def test_a_cluster_grows_to_twelve_nodes_and_changes_to_eight_plus_three(make_cluster, checker, seed, rng, tmp_path):
     # No rebuild may stand in for the drives that the test removes.
@@ -173,10 +182,5 @@ def test_a_cluster_grows_to_twelve_nodes_and_changes_to_eight_plus_three(make_cl
     again = functools.partial(firn.run, "erasure", "set", "8+3")
     eventually(lambda: again().returncode == 0, 180, again)
     check_all(cluster.nodes[7], old | put(first, rng, "again"))
-    # Objects of the load that were overwritten after the backup have lost their shards.
-    s3 = first.client(retries=10)
-    for page in s3.get_paginator("list_objects_v2").paginate(Bucket="trial"):
-        s3.delete_objects(Bucket="trial", Delete={"Objects": [{"Key": each["Key"]} for each in page["Contents"]]})
-    for upload in s3.list_multipart_uploads(Bucket="trial").get("Uploads", []):
-        s3.abort_multipart_upload(Bucket="trial", Key=upload["Key"], UploadId=upload["UploadId"])
+    delete_the_load(first)
     assert_no_shard_is_missing(first)
