@@ -89,9 +89,11 @@ TEST(Crash, LosesNothingAtAnyStepOfAMoveToPreferredDrives) {
     for (const unsigned hit : {1U, 3U}) {
       // Each round starts with all copies on one half of the drives, and moves them while it writes.
       prefer(prefers_last);
-      CrashPlan settle{.puts_max = 1, .seed = seed()};
-      settle.before_put = [prefers_last](TestNode& running, unsigned) { await_copies_on_half(running, prefers_last); };
-      expect_survives(node, settle, outcome);
+      CrashPlan finish_move{.puts_max = 1, .seed = seed()};
+      finish_move.before_put = [prefers_last](TestNode& running, unsigned) {
+        await_copies_on_half(running, prefers_last);
+      };
+      expect_survives(node, finish_move, outcome);
       ASSERT_FALSE(outcome.crashed) << "the move did not end before " << point;
       prefer(prefers_last = !prefers_last);
       CrashPlan plan{.point = point, .hit = hit, .puts_max = 100'000, .seed = seed() + hit};
