@@ -182,8 +182,8 @@ std::vector<CommandTopic> command_topics() {
       {"Identity providers", {"oidc", "ldap"}},
       {"Replication and migration", {"site", "replication-target", "import", "iam"}},
       {"Drives and nodes",
-       {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "init", "prepare",
-        "raise-level"}},
+       {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "erasure", "init",
+        "prepare", "raise-level"}},
       {"Checks and recovery", {"scrub", "verify", "fsck", "recover", "metadata", "deletion"}},
       {"Help", {"help", "version", "manual", "completion"}},
   };
