@@ -42,7 +42,7 @@ def test_a_renamed_smoke_test_is_an_error(tmp_path):
 
 def test_every_listed_long_test_exists():
     for name in tiers.LONG_TESTS:
-        file, _, test = name.partition("::")
+        file, _, test = name.partition("[")[0].partition("::")
         assert (f"def {test}(" if test else "def test_") in (REPOSITORY / "tests" / file).read_text(), name
 
 
