@@ -112,10 +112,15 @@ firn_library(admin
     grants/grant.h
     grants/holdings.cpp
     grants/holdings.h
+    lost_metadata_files.cpp
+    lost_metadata_files.h
     route_rights.cpp
     route_rights.h
     routes/table_access.cpp
+    routes/bucket_backups.cpp
+    routes/bucket_backups.h
     routes/dialects.cpp
+    health/backups.cpp
     space/usage_groups.cpp
     space/usage_groups.h
     space/usage_metrics.cpp
@@ -134,7 +139,7 @@ firn_library(admin
     include/firn/admin/usage_metrics.h
   DEPS base config gateway metadata metadata_client volume_client placement jobs maintenance cluster node iceberg_model iceberg_remote
        iceberg_scheduler iceberg_system events federation identity import kms ldap lifecycle minio_admin policy push replication tier_mover tier_store
-       backup backup_store
+       backup backup_store bucket_backup
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(routes/diagnostics.cpp PROPERTIES COMPILE_DEFINITIONS FIRN_VERSION="${PROJECT_VERSION}")

@@ -14,7 +14,7 @@ namespace firn::server {
 
 // The handlers, each defined in a file under routes/. A handler takes any of the parts that `call` lists, in any order.
 using JsonTask = Task<boost::json::object>;
-JsonTask get_status(Node&, health::Monitor&, backup::Service&, const replication::Services&);
+JsonTask get_status(Node&, health::Monitor&, backup::Service&, bucket_backup::Backups&, const replication::Services&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask poll_requests(const RouteRequest&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
@@ -79,6 +79,14 @@ JsonTask resync_replication_target(const RouteRequest&, push::Pusher&);
 JsonTask get_import(const RouteRequest&, importing::Importer&);
 JsonTask start_import(const RouteRequest&, importing::Importer&);
 JsonTask cancel_import(const RouteRequest&, importing::Importer&);
+JsonTask list_bucket_backups(bucket_backup::Backups&);
+JsonTask add_bucket_backup(const RouteRequest&, bucket_backup::Backups&);
+JsonTask remove_bucket_backup(const RouteRequest&, bucket_backup::Backups&);
+JsonTask list_backup_points(const RouteRequest&, bucket_backup::Backups&);
+JsonTask verify_bucket_backup(const RouteRequest&, bucket_backup::Backups&, bucket_backup::Runs&);
+JsonTask restore_bucket_backup(const RouteRequest&, bucket_backup::Backups&, bucket_backup::Runs&);
+JsonTask get_backup_run(bucket_backup::Runs&);
+JsonTask cancel_backup_run(bucket_backup::Runs&);
 JsonTask remove_account(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask explain_policy(const RouteRequest&, identity::Directory&, objects::Store&);
 JsonTask import_identities(const RouteRequest&, identity::Directory&, Runtime&, ldap::Server*);
@@ -107,7 +115,7 @@ JsonTask check_stop(const RouteRequest&, const NodeServices&);
 JsonTask init_cluster(Cluster*);
 JsonTask survey_recovery(Node&);
 JsonTask begin_recovery(const RouteRequest&, Node&);
-JsonTask finish_recovery(Node&, health::Monitor&);
+JsonTask finish_recovery(const RouteRequest&, Node&, health::Monitor&);
 JsonTask declare_pool(const RouteRequest&, const NodeServices&);
 Task<> retire_drive(const RouteRequest&, Controller*);
 Task<> drain_node(const RouteRequest&, Controller*);
@@ -129,13 +137,14 @@ Returned call(Returned (*handler)(Parameters...), const RouteContext& context) {
                    Cluster*, iceberg::RemoteCatalogs&, iceberg::TableCommands&, tiers::RemoteTiers&, tiers::Mover&,
                    lifecycle::Engine&, events::Notifier&, const replication::Services&, push::Pusher&,
                    importing::Importer&, identity::Directory&, kms::Keys*, Runtime&, const TrafficHistory&,
-                   const config::Config&, health::Monitor&, backup::Service&, ldap::Server*, iceberg::SystemTables*>
+                   const config::Config&, health::Monitor&, backup::Service&, ldap::Server*, iceberg::SystemTables*,
+                   bucket_backup::Backups&, bucket_backup::Runs&>
       parts(context.request, mounted.deletion, context.jobs, node, services, services.metadata, services.metadata_node,
             node.store(), node.jobs().repair(), node.jobs().runner(), node.drive_changes(), node.controller(),
             node.cluster(), mounted.catalogs, mounted.tables, mounted.tiers, mounted.mover, mounted.lifecycle,
             mounted.notifier, mounted.sites, mounted.pusher, mounted.importer, *mounted.directory, mounted.keys,
             node.runtime(), *mounted.traffic, *mounted.config, *mounted.health, *mounted.backups, mounted.ldap,
-            mounted.system_tables);
+            mounted.system_tables, *mounted.bucket_backups, *mounted.backup_runs);
   return handler(std::get<Parameters>(parts)...);
 }
 
@@ -253,6 +262,14 @@ constexpr Route kRoutes[]{
     {"GET", "imports", "firn:GetImport", respond<get_import>},
     {"POST", "imports", "firn:StartImport", respond<start_import>},
     {"DELETE", "imports", "firn:CancelImport", respond<cancel_import>},
+    {"GET", "bucket-backups", "firn:ListBucketBackups", respond<list_bucket_backups>},
+    {"PUT", "bucket-backups/{name}", "firn:AddBucketBackup", respond<add_bucket_backup>},
+    {"DELETE", "bucket-backups/{name}", "firn:RemoveBucketBackup", respond<remove_bucket_backup>},
+    {"POST", "bucket-backups/{name}/points", "firn:InspectBucketBackup", respond<list_backup_points>},
+    {"POST", "bucket-backups/{name}/verify", "firn:VerifyBucketBackup", respond<verify_bucket_backup>},
+    {"POST", "bucket-backups/{name}/restore", "firn:RestoreBucketBackup", respond<restore_bucket_backup>},
+    {"GET", "backup-run", "firn:GetBackupRun", respond<get_backup_run>},
+    {"DELETE", "backup-run", "firn:CancelBackupRun", respond<cancel_backup_run>},
     {"GET", "accounts", "firn:ListAccounts", reads<list_accounts>},
     {"GET", "accounts/{name}", "firn:GetAccount", reads<show_account>},
     {"PUT", "accounts/{name}", "firn:AddAccount", edits<add_account>},

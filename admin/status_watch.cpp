@@ -219,6 +219,10 @@ void StatusWatch::update_capacity() {
   if (node_.cluster() == nullptr && !file_systems_map_version_) return;
   const auto map = node_.services().volumes.map();
   summary_.capacity = capacity_of(*map, summary_.spaces, file_systems_, map->coding());
+  node_.state().set_lacks_space(std::ranges::any_of(summary_.spaces, [&](const auto& each) {
+    if (!map->is_in(each.first) || map->drives.at(each.first).for_metadata) return false;
+    return is_nearly_full(each.second) || node_.services().drives.condition(each.first).full;
+  }));
   metrics_.show_capacity(summary_.capacity);
 }
 

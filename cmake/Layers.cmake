@@ -42,7 +42,8 @@ set(ALLOW_backup_store       outbound)
 set(ALLOW_backup             ${ALLOW_node} node backup_store)
 set(ALLOW_admin              ${ALLOW_node} node gateway iceberg_model iceberg_remote iceberg_scheduler
                              iceberg_system event_rules events import lifecycle lifecycle_rules outbound push push_rules replication
-                             tier_mover tier_store federation identity kms ldap minio_admin policy backup backup_store)
+                             tier_mover tier_store federation identity kms ldap minio_admin policy backup backup_store
+                             bucket_backup)
 
 # Lifecycle, tiers and events.
 set(ALLOW_changelog          jobs metadata_client)
@@ -58,6 +59,8 @@ set(ALLOW_replication        gateway identity jobs metadata_client objects outbo
 set(ALLOW_push_rules         metadata_client outbound)
 set(ALLOW_push               changelog jobs metadata_client objects outbound push_rules)
 set(ALLOW_import             gateway jobs lifecycle_rules metadata_client objects outbound)
+set(ALLOW_bucket_backup      changelog gateway iceberg_catalog iceberg_format iceberg_model iceberg_pins iceberg_scheduler
+                             import jobs lifecycle_rules metadata_client objects outbound push push_rules)
 
 # Tables.
 set(ALLOW_iceberg_format     "")

@@ -38,6 +38,7 @@ firn_library(metadata_client
     include/firn/metadata/typed.h
     include/firn/metadata/changes.h
     include/firn/metadata/consumers.h
+    include/firn/metadata/counters.h
     include/firn/metadata/checked_change.h
     include/firn/metadata/dialect.h
     include/firn/metadata/import.h

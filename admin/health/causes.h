@@ -9,7 +9,7 @@
 
 namespace firn::server::health {
 
-/// What the entries alone do not say. Nodes and drives are named as in subjects.
+/// The facts that `explain` needs in addition to the entries. Nodes and drives are named as in subjects.
 struct Circumstances {
   std::string own_node = {};
   std::map<std::string, std::string> node_of_drive = {};

@@ -10,7 +10,7 @@ using CheckFunction = Task<>(const Context&, Findings&);
 CheckFunction check_node, check_space, check_reconciliation, check_keys, check_sites, check_tiers, check_tier_recovery,
     check_replication_targets, check_event_targets, check_tables, check_system_tables, check_jobs, check_backups,
     check_deletion, check_space_trend, check_catalogs, check_lifecycle_rules, check_ldap;
-CheckFunction check_kept_versions, check_quotas, check_invariants;
+CheckFunction check_kept_versions, check_quotas, check_invariants, check_bucket_backups;
 
 namespace {
 
@@ -43,6 +43,7 @@ constexpr Check kChecks[]{
      .period = kEveryPoll,
      .reads_metadata = false},
     {.name = "backups", .scope = Scope::cluster, .run = check_backups},
+    {.name = "bucket backups", .scope = Scope::cluster, .run = check_bucket_backups},
     {.name = "deletion pause", .scope = Scope::cluster, .run = check_deletion},
 };
 

@@ -1,4 +1,4 @@
-// The checks of keys, tiers, targets, tables, jobs, backups and the deletion pause.
+// The checks of keys, tiers, targets, tables, jobs and the deletion pause.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,7 +7,6 @@
 #include <string>
 
 #include "firn/admin/deletion_watch.h"
-#include "firn/backup/service.h"
 #include "firn/base/gather.h"
 #include "firn/base/try.h"
 #include "firn/base/violations.h"
@@ -228,20 +227,6 @@ Task<> check_invariants(const Context& context, Findings& findings) {
                  fmt::format("An internal check has stopped a request or a job {}{}: {}",
                              count_of(violation.count, "time"), context.on_node(), violation.expression),
                  violation.first_ms);
-  }
-  co_return Unit{};
-}
-
-Task<> check_backups(const Context& context, Findings& findings) {
-  CO_TRY_LET(const auto status, co_await context.mounted.backups->status());
-  if (!status) co_return Unit{};
-  if (!status->failure.empty()) {
-    findings.add("backup_failed", "", "The last metadata backup failed: " + status->failure, status->failing_since_ms);
-  }
-  if (status->overdue_since_ms) {
-    const auto minutes = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::minutes>(status->age).count());
-    findings.add("backup_overdue", "", "No metadata backup has succeeded for " + count_of(minutes, "minute"),
-                 status->overdue_since_ms);
   }
   co_return Unit{};
 }

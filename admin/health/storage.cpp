@@ -219,7 +219,7 @@ Task<> check_space(const Context& context, Findings& findings) {
       findings.add("drive_full", number, name + " is full");
     } else if (services.drives.condition(index).full) {
       findings.add("drive_nearly_full", number, name + " is almost full, so new objects avoid it where they can");
-    } else if (free_bytes(usage) < usage.capacity_bytes / 10) {
+    } else if (is_nearly_full(usage)) {
       findings.add("drive_nearly_full", number, name + " is more than 90 % full");
     }
   }

@@ -14,6 +14,7 @@
 #include "firn/node/drives/drives.h"
 #include "firn/node/node.h"
 #include "health/monitor.h"
+#include "lost_metadata_files.h"
 #include "route.h"
 
 namespace firn::server {
@@ -33,7 +34,9 @@ Result<boost::json::object> survey_files(const std::vector<std::filesystem::path
     survey["mark"] = {{"plan", mark->plan},
                       {"role", to_string(mark->role)},
                       {"state", mark->is_pending() ? "pending" : ended},
-                      {"failure", mark->failure}};
+                      {"failure", mark->failure},
+                      {"has_recovered", mark->has_recovered()},
+                      {"can_undo", mark->can_undo()}};
   }
   return survey;
 }
@@ -89,8 +92,10 @@ Task<boost::json::object> survey_recovery(Node& node) {
 }
 
 Task<boost::json::object> begin_recovery(const RouteRequest& request, Node& node) {
-  CO_TRY_LET(const RecoveryMark mark, requested_mark(request));
-  if (mark.role != RecoveryMark::Role::restore && (node.cluster() == nullptr || has_metadata_leader(node))) {
+  CO_TRY_LET(RecoveryMark mark, requested_mark(request));
+  mark.replaces_metadata = node.opened_metadata() != nullptr && node.opened_metadata()->status().last_index > 0;
+  const bool replaces = mark.role == RecoveryMark::Role::restore || mark.role == RecoveryMark::Role::undo;
+  if (!replaces && (node.cluster() == nullptr || has_metadata_leader(node))) {
     co_return denial("This node's metadata has a leader, so only a backup can replace it.");
   }
   if (!node.state().restarting()) {
@@ -101,14 +106,19 @@ Task<boost::json::object> begin_recovery(const RouteRequest& request, Node& node
   co_return boost::json::object{{"restarting", true}};
 }
 
-Task<boost::json::object> finish_recovery(Node& node, health::Monitor& health) {
+Task<boost::json::object> finish_recovery(const RouteRequest& request, Node& node, health::Monitor& health) {
   if (node.state().restarting()) co_return denial("The node is restarting.");
+  boost::json::object result;
+  if (request.http.parameter("tables") == "true") {
+    CO_TRY_LET(result["metadata_files_removed"], co_await remove_lost_metadata_files(node));
+  }
   const std::function<Result<>()> finish = [&node] { return RecoveryFiles(node.options().drives).finish(); };
   CO_TRY(co_await run_blocking(node.runtime(), finish));
   node.state().set_keeps_orphans(false);
+  node.state().set_keeps_freed(false);
   // Other nodes list the results of this node's last checks.
   co_await health.await_checks(health.refresh());
-  co_return boost::json::object();
+  co_return result;
 }
 
 }  // namespace firn::server

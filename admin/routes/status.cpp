@@ -10,6 +10,7 @@
 #include "firn/node/node.h"
 #include "firn/replication/site_admin.h"
 #include "route.h"
+#include "routes/bucket_backups.h"
 
 namespace firn::server {
 namespace {
@@ -34,13 +35,21 @@ boost::json::object sample_json(const TrafficHistory::Sample& sample) {
 }  // namespace
 
 Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup::Service& backups,
-                                     const replication::Services& sites) {
+                                     bucket_backup::Backups& bucket_backups, const replication::Services& sites) {
   CO_TRY_LET(auto status, co_await node_status(node, health));
   co_await add_reconciliation(status, node.services().metadata, node.services().keeper.current());
   // Without a leader, another read would only double the wait.
   if (status.contains("why_unknown")) co_return status;
   const auto schedule = co_await backups.status();
   if (const auto known = schedule.value_or(std::nullopt)) status["backup"] = backups.describe(*known);
+  if (auto rows = co_await describe_bucket_backups(bucket_backups)) status["bucket_backups"] = *std::move(rows);
+  boost::json::array& notices = status["notices"].emplace_array();
+  if (schedule && !*schedule && node.cluster() != nullptr) {
+    notices.push_back(boost::json::object{
+        {"code", "backup_off"},
+        {"message", "No metadata backup is scheduled. Without its metadata, the drives are unreadable."},
+        {"remedy", "Start every node with --backup-target."}});
+  }
   auto site = co_await replication::site_role_json(sites);
   if (site && !site->empty()) status["site"] = *std::move(site);
   co_return status;

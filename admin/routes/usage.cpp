@@ -3,6 +3,7 @@
 
 #include "firn/iceberg/table_commands.h"
 #include "firn/identity/directory.h"
+#include "firn/maintenance/backup_holds.h"
 #include "firn/objects/store.h"
 #include "route_rights.h"
 #include "space/bucket_space.h"
@@ -78,6 +79,14 @@ Task<boost::json::object> get_usage(const RouteRequest& request, objects::Store&
     for (std::size_t i = 0; i < space.size(); ++i) parts[kSpaceParts[i].field] = space[i];
   }
   boost::json::object usage{{"buckets", std::move(rows)}, {"objects", objects}, {"bytes", bytes}};
+  if (splits && request.http.parameter("bucket").empty()) {
+    // These bytes belong to no bucket any more, so they need the right for all.
+    const gateway::Resource all;
+    if (const Result<> allowed = co_await request.http.access->check(request.action, all)) {
+      CO_TRY_LET(usage["backup_held_bytes"],
+                 co_await objects::count_held_bytes(store.metadata(), system_clock_source().now_unix_ms()));
+    }
+  }
   if (const std::string by = request.http.parameter("by"); !by.empty()) {
     CO_TRY_LET(usage["groups"], co_await usage_groups_json(buckets, by, directory));
   }

@@ -30,6 +30,6 @@ firn_library(backup
   HEADERS
     service/include/firn/backup/service.h
   INCLUDE_DIR service/include
-  DEPS base hash tls backup_store config cluster jobs metadata metadata_client node volume
+  DEPS base hash tls backup_store config cluster jobs maintenance metadata metadata_client node volume
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

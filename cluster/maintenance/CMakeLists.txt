@@ -1,6 +1,7 @@
 # Background work on stored data: garbage collection, repair and checks.
 firn_library(maintenance
   SOURCES
+    backup_holds.cpp
     fsck.cpp
     kept_packs.cpp
     maintenance.cpp
@@ -15,6 +16,7 @@ firn_library(maintenance
     unreadable_objects.cpp
     verify.cpp
   HEADERS
+    include/firn/maintenance/backup_holds.h
     include/firn/maintenance/fsck.h
     include/firn/maintenance/kept_packs.h
     include/firn/maintenance/maintenance.h

@@ -1,6 +1,7 @@
 #include "reclaimer.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "firn/base/invariant.h"
@@ -40,6 +41,11 @@ Task<> Reclaimer::reclaim(metadata::Client& metadata, Queue& queue, Walk& walk) 
     queue.aged = queue.seen;
     queue.seen_at.reset();
   }
+  if (queue.held_through != 0) {
+    CO_TRY_LET(const BackupHolds holds, co_await read_active_holds(context_.metadata, context_.clock.now_unix_ms()));
+    if (holds != queue.holds || lacks_space()) queue.held_through = 0;
+    walk.after = queue.held_through;
+  }
   for (bool more = true; more && !run_->stopping();) {
     CO_TRY_LET(more, co_await reclaim_batch(metadata, queue, walk));
   }
@@ -51,13 +57,25 @@ Task<> Reclaimer::reclaim(metadata::Client& metadata, Queue& queue, Walk& walk) 
   co_return Unit{};
 }
 
-Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk) {
+// Read after the listing: a hold that is not stored yet covers only extents that are freed later.
+Task<BackupHolds> Reclaimer::read_holds(const std::vector<metadata::FreedExtent>& freed) {
+  if (freed.empty()) co_return BackupHolds();
+  CO_TRY_LET(BackupHolds holds, co_await read_active_holds(context_.metadata, context_.clock.now_unix_ms()));
+  if (!lacks_space() || std::ranges::none_of(freed, std::bind_front(is_held, std::cref(holds)))) co_return holds;
+  CO_TRY(co_await yield_holds(context_.metadata, holds));
+  log::warn("a drive is nearly full: freeing the deleted data that the newest metadata backup refers to");
+  co_return BackupHolds();
+}
+
+Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, Queue& queue, Walk& walk) {
   CO_TRY_LET(const auto freed, co_await metadata.list_freed(walk.after, kBatch));
+  CO_TRY_LET(const BackupHolds holds, co_await read_holds(freed));
   const auto map = context_.volumes.map();
   block_those_without_a_drive(*map, walk);
   const Horizon horizon{.freed_ms = context_.clock.now_unix_ms() - options_.grace.count(),
                         .aged = queue.aged,
-                        .reads_since = context_.reads_since ? context_.reads_since(walk.group) : metadata::kNeverFreed};
+                        .reads_since = context_.reads_since ? context_.reads_since(walk.group) : metadata::kNeverFreed,
+                        .holds = holds};
   Due due = find_due(freed, horizon, walk);
   const std::uint64_t last = due.last;
   if (last == 0) co_return false;
@@ -65,6 +83,9 @@ Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& que
     if (entry.sequence > last) break;
     CO_TRY(FIRN_INVARIANT(entry.freed_ms <= horizon.freed_ms || entry.sequence <= horizon.aged));
     CO_TRY(FIRN_INVARIANT(entry.sequence < horizon.reads_since));
+    const auto set = due.sequences.find(entry.set);
+    if (set == due.sequences.end() || !std::ranges::binary_search(set->second, entry.sequence)) continue;
+    CO_TRY(FIRN_INVARIANT(!is_held(holds, entry)));
   }
   CO_TRY_LET(auto removed, co_await remove(std::move(due), walk));
   for (const auto& entry : freed) {
@@ -81,6 +102,9 @@ Task<bool> Reclaimer::reclaim_batch(metadata::Client& metadata, const Queue& que
     reclaimed_ += count;
     run_->set_progress({.done = reclaimed_});
   }
+  if (walk.after == 0) queue.holds = holds;
+  const bool extends_held = !holds.empty() && holds == queue.holds && walk.after == queue.held_through;
+  if (extends_held && walk.blocked.empty()) queue.held_through = last;
   walk.after = last;
   co_return true;
 }
@@ -131,7 +155,7 @@ Reclaimer::Due Reclaimer::find_due(const std::vector<metadata::FreedExtent>& fre
     }
     if (entry.sequence >= horizon.reads_since) break;
     due.last = entry.sequence;
-    if (walk.blocked.contains(entry.set)) continue;
+    if (walk.blocked.contains(entry.set) || is_held(horizon.holds, entry)) continue;
     due.extents[entry.set].push_back(entry.extent);
     due.sequences[entry.set].push_back(entry.sequence);
   }

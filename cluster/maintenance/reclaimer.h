@@ -7,12 +7,14 @@
 #include <vector>
 
 #include "firn/jobs/job.h"
+#include "firn/maintenance/backup_holds.h"
 #include "firn/maintenance/maintenance.h"
 
 namespace firn::objects {
 
 /// Garbage collection: deletes extents from the drives after they lose their last reference. Waits for a grace period,
-/// and for all readers that may have looked them up. Such readers are reported within the grace period.
+/// and for all readers that may have looked them up. Such readers are reported within the grace period. An
+/// extent that a metadata backup holds stays in the queue.
 ///
 /// The grace period ends by the entry's timestamp, or once the entry has been observed in the queue for that long.
 /// Metadata time is monotonic, so one node with a fast clock can make all later entries look recent.
@@ -49,6 +51,9 @@ class Reclaimer {
     std::uint64_t aged = 0;  ///< Entries up to this one have been queued for the grace period.
     std::uint64_t seen = 0;  ///< The last entry at `seen_at`.
     std::optional<std::chrono::steady_clock::time_point> seen_at;
+    /// These holds cover all remaining entries up to `held_through`, so a step need not list them again.
+    BackupHolds holds;
+    std::uint64_t held_through = 0;
   };
   /// The state of one step's pass over a queue.
   struct Walk {
@@ -68,6 +73,7 @@ class Reclaimer {
     UnixMs freed_ms = 0;
     std::uint64_t aged = 0;
     std::uint64_t reads_since = 0;
+    BackupHolds holds = {};
   };
   /// The extents that can be deleted, and their queue positions.
   struct Due {
@@ -79,7 +85,10 @@ class Reclaimer {
   Task<jobs::Outcome> step(jobs::Run& run);
   Task<> reclaim(metadata::Client& metadata, Queue& queue, Walk& walk);
   /// Whether another batch may find something.
-  Task<bool> reclaim_batch(metadata::Client& metadata, const Queue& queue, Walk& walk);
+  Task<bool> reclaim_batch(metadata::Client& metadata, Queue& queue, Walk& walk);
+  /// The active holds. If space is short and they keep one of `freed`, they yield.
+  Task<BackupHolds> read_holds(const std::vector<metadata::FreedExtent>& freed);
+  bool lacks_space() const { return context_.lacks_space && context_.lacks_space(); }
   Due find_due(const std::vector<metadata::FreedExtent>& freed, const Horizon& horizon, Walk& walk) const;
   /// Returns the entries that were removed from all drives.
   Task<std::vector<std::uint64_t>> remove(Due due, Walk& walk);

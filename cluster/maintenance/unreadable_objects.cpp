@@ -28,8 +28,8 @@ std::string name_of(const metadata::Bucket& bucket, const metadata::KeyedVersion
 
 class Search {
  public:
-  Search(metadata::Client& metadata, Extents extents, std::function<bool()> closing)
-      : metadata_(metadata), extents_(std::move(extents)), closing_(std::move(closing)) {}
+  Search(metadata::Client& metadata, Extents extents, std::function<bool()> closing, VersionVisitor visit)
+      : metadata_(metadata), extents_(std::move(extents)), closing_(std::move(closing)), visit_(std::move(visit)) {}
 
   Task<UnreadableObjects> run() {
     std::string after;
@@ -55,7 +55,9 @@ class Search {
       if (page.code() == Errc::no_such_bucket) break;  // Deleted since it was listed.
       if (!page) co_return page.error();
       for (const metadata::KeyedVersion& version : page->rows) {
-        if (lies_in(version.object.slices, extents_)) note(name_of(bucket, version));
+        if (!lies_in(version.object.slices, extents_)) continue;
+        note(name_of(bucket, version));
+        if (visit_) CO_TRY(co_await visit_(bucket.id, version));
       }
       more = page->truncated;
       if (more) scan.after = metadata::ScanPoint{page->rows.back().key, page->rows.back().object.version.sequence};
@@ -104,6 +106,7 @@ class Search {
   metadata::Client& metadata_;
   const Extents extents_;
   const std::function<bool()> closing_;
+  const VersionVisitor visit_;
   UnreadableObjects found_;
   std::size_t names_bytes_ = 0;
 };
@@ -111,10 +114,10 @@ class Search {
 }  // namespace
 
 Task<UnreadableObjects> find_unreadable_objects(metadata::Client& metadata, std::vector<ExtentId> extents,
-                                                std::function<bool()> closing) {
+                                                std::function<bool()> closing, VersionVisitor visit) {
   if (extents.empty()) co_return UnreadableObjects{};
   std::ranges::sort(extents);
-  Search search(metadata, std::move(extents), std::move(closing));
+  Search search(metadata, std::move(extents), std::move(closing), std::move(visit));
   co_return co_await search.run();
 }
 

@@ -37,7 +37,8 @@ objects::MaintenanceContext BackgroundJobs::context(const Leadership* leadership
       .drive = [this](DriveIndex drive) { return node_.drives.find_service(drive); },
       .first_open_lease = [this](GroupId group) { return node_.state.reported_lease(store_.first_open_lease(group)); },
       .renew_leases = [this] { return store_.renew_leases(); },
-      .reads_since = [this](GroupId group) { return store_.reads_since(group); }};
+      .reads_since = [this](GroupId group) { return node_.state.reported_reads(store_.reads_since(group)); },
+      .lacks_space = [this] { return node_.state.lacks_space(); }};
   if (leadership == nullptr) return context;
   // In a cluster, the leader knows the leases and readers of all nodes from their heartbeats.
   context.first_open_lease = [leadership](GroupId group) { return leadership->first_open_lease(group); };

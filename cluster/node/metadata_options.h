@@ -9,7 +9,7 @@ namespace firn::server {
 
 /// How many drive losses a cluster node's local metadata tolerates. The other nodes provide further redundancy. A
 /// node with one metadata drive tolerates none until it has a second.
-inline constexpr std::uint16_t kNodeLosses = 1;
+inline constexpr std::uint16_t kNodeLosses = metadata::kCopiesPerNode - 1;
 
 /// The layout of a standalone server's metadata on the drives of the plan.
 metadata::Node::Options machine_metadata(const DrivePlan& plan);

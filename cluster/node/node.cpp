@@ -152,7 +152,8 @@ Result<> Node::open_in_order() {
   changeover_.unlock();
   opened_metadata_ = metadata_.get();
   const auto mark = RecoveryFiles(options_.drives).read_mark();
-  state_.set_keeps_orphans(mark && mark->phase == RecoveryMark::Phase::done);
+  state_.set_keeps_orphans(mark && mark->has_recovered());
+  state_.set_keeps_freed(mark && mark->can_undo());
   make_services();
   if (peers_) {
     if (auto done = peers_->share_drives(); !done) return done;

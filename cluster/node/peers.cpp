@@ -74,7 +74,7 @@ void Peers::describe(Hello& heartbeat) const {
       heartbeat.other_open_leases.push_back(node_.state.reported_lease(store->first_open_lease(group)));
     }
     for (metadata::GroupId group; group.value < heartbeat.metadata_groups; ++group.value) {
-      heartbeat.reads_since.push_back(store->reads_since(group));
+      heartbeat.reads_since.push_back(node_.state.reported_reads(store->reads_since(group)));
     }
   }
   node_.drives.describe(heartbeat);

@@ -117,8 +117,10 @@ class Placer {
 
 }  // namespace
 
+std::size_t nodes_needed(erasure::Shape shape) { return divided_up(shape.total(), shape.parity); }
+
 bool domains_suffice(std::size_t domains, erasure::Shape shape) {
-  return domains > 0 && (shape.total() + domains - 1) / domains <= shape.parity;
+  return shape.parity > 0 && domains >= nodes_needed(shape);
 }
 
 erasure::Shape narrow_shape(erasure::Shape shape) {

@@ -25,8 +25,6 @@ constexpr erasure::Shape kUsualCodings[]{{2, 2}, {3, 2}, {4, 2},  {6, 2}, {8, 2}
 constexpr std::size_t kMapBytesMax = 2 << 20;
 /// Upper bounds for a new set in the map's row.
 constexpr std::size_t kSetRowBytes = 24, kMemberRowBytes = 3;
-/// A node keeps its metadata on two drives.
-constexpr std::size_t kMetadataCopiesPerNode = 2;
 
 /// How many of these places may fail. Each holds at most the given number of a set's shards.
 std::size_t tolerated_failures(std::vector<std::size_t> shards, erasure::Shape shape) {
@@ -129,7 +127,7 @@ Tolerance metadata_tolerance(const metadata::MapRecord& map) {
   }
   std::vector<std::size_t> copies;
   copies.reserve(drives_by_node.size());
-  for (const auto& [node, drives] : drives_by_node) copies.push_back(std::min(drives, kMetadataCopiesPerNode));
+  for (const auto& [node, drives] : drives_by_node) copies.push_back(std::min(drives, metadata::kCopiesPerNode));
   if (copies.empty()) return {};
   std::ranges::sort(copies);
   const std::size_t voters = std::min(copies.size(), metadata::Node::ClusterOptions::voters_of(copies.size()));
@@ -142,8 +140,6 @@ Tolerance metadata_tolerance(const metadata::MapRecord& map) {
 bool outlasts_metadata(const metadata::MapRecord& map, erasure::Shape shape) {
   return data_tolerance(map, shape).drives > metadata_tolerance(map).drives;
 }
-
-std::size_t nodes_needed(erasure::Shape shape) { return (shape.total() + shape.parity - 1U) / shape.parity; }
 
 std::size_t nodes_needed(const metadata::MapRecord& map) {
   std::size_t nodes = 0;

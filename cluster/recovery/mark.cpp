@@ -9,7 +9,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::array<std::string_view, 3> kRoleNames{"force", "restore", "rejoin"};
+constexpr std::array<std::string_view, 4> kRoleNames{"force", "restore", "rejoin", "undo"};
 
 }  // namespace
 
@@ -17,7 +17,8 @@ std::string_view to_string(RecoveryMark::Role role) { return kRoleNames.at(stati
 
 Result<RecoveryMark::Role> parse_role(std::string_view name) {
   const auto* const found = std::ranges::find(kRoleNames, name);
-  if (found == kRoleNames.end()) return client_error(Errc::invalid_argument, "The role is force, restore or rejoin.");
+  if (found == kRoleNames.end())
+    return client_error(Errc::invalid_argument, "The role is force, restore, rejoin or undo.");
   return static_cast<RecoveryMark::Role>(found - kRoleNames.begin());
 }
 
@@ -32,7 +33,9 @@ std::string encode(const RecoveryMark& mark) {
                          {"phase", static_cast<unsigned>(mark.phase)},
                          {"accepted_ms", mark.accepted_ms},
                          {"backup", mark.backup},
-                         {"failure", mark.failure}});
+                         {"failure", mark.failure},
+                         {"replaces_metadata", mark.replaces_metadata},
+                         {"undone_plan", mark.undone_plan}});
 }
 
 Result<RecoveryMark> decode_recovery_mark(std::string_view text) {
@@ -45,7 +48,11 @@ Result<RecoveryMark> decode_recovery_mark(std::string_view text) {
                     .accepted_ms = static_cast<UnixMs>(fields.number("accepted_ms", INT64_MAX)),
                     .backup = fields.text("backup"),
                     .failure = fields.text("failure")};
+  if (fields.has("replaces_metadata")) mark.replaces_metadata = fields.flag("replaces_metadata");
+  if (fields.has("undone_plan")) mark.undone_plan = fields.text("undone_plan");
   if (!is_plan_id(mark.plan)) fields.fail("plan");
+  const bool names_plan = mark.role == RecoveryMark::Role::undo || !mark.undone_plan.empty();
+  if (names_plan && !is_plan_id(mark.undone_plan)) fields.fail("undone_plan");
   TRY(check_fields(fields));
   return mark;
 }

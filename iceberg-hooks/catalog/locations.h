@@ -10,9 +10,6 @@
 /// Where a table's files go.
 namespace firn::iceberg {
 
-/// A random version 4 UUID, with hyphens.
-std::string new_uuid();
-
 /// The key prefix of a directory in the warehouse: empty, or ending in '/'.
 /// Errc::invalid_argument if `location` is outside the warehouse or has a segment that clients would rewrite.
 Result<std::string> key_prefix(std::string_view warehouse, std::string_view location);

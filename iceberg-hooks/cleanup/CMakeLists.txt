@@ -8,6 +8,8 @@ firn_library(iceberg_cleanup
     foreign_files.h
     live_files.cpp
     live_files.h
+    long_term_points.cpp
+    long_term_points.h
     old_metadata.cpp
     old_metadata.h
     orphans.cpp

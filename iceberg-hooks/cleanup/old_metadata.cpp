@@ -33,18 +33,12 @@ struct MetadataVersion {
   std::optional<UnixMs> successor_ms = {};  ///< When the next file was written, if that is in the folder.
 };
 
-/// A catalog's name, such as "00007-<uuid>.metadata.json". People make copies under others, such as "v7.metadata.json".
-bool is_catalog_name(std::string_view name) {
-  const std::size_t digits = name.find_first_not_of("0123456789");
-  return name.ends_with(".metadata.json") && digits > 0 && digits < 10 && name[digits] == '-';
-}
-
 Task<> add_versions(const TableJob& job, std::uint32_t number_max, std::vector<MetadataVersion>& versions,
                     metadata::ListPage page) {
   CO_TRY(co_await job.control.checkpoint());
   for (metadata::ListEntry& file : page.entries) {
     const std::uint32_t number = metadata_file_number(file.key);
-    const bool is_old = number <= number_max && is_catalog_name(file.key.substr(file.key.rfind('/') + 1));
+    const bool is_old = number <= number_max && is_catalog_file_name(file.key);
     if (is_old && versions.size() < kOldFilesMax) versions.push_back({std::move(file), number});
   }
   co_return Unit{};

@@ -16,6 +16,7 @@
 #include "firn/iceberg/restore_points.h"
 #include "firn/iceberg/snapshot_index.h"
 #include "firn/iceberg/writer_positions.h"
+#include "long_term_points.h"
 #include "table_scope.h"
 
 namespace firn::iceberg::cleanup {
@@ -39,6 +40,7 @@ struct Limits {
   bool keeps_restore_points = true;
   bool counts_own_commits = false;
   bool keeps_unpublished = true;  ///< The commits that a fast-forward of main needs stay despite their age.
+  std::uint32_t daily_points = 0, monthly_points = 0;
 };
 
 Result<> read_property(const TableMetadata& table, std::string_view name, std::int64_t minimum, std::int64_t& value) {
@@ -65,6 +67,8 @@ Result<Limits> limits_of(const TableMetadata& table, const ExpiryOptions& option
   limits.keeps_restore_points = options.keeps_restore_points;
   limits.counts_own_commits = options.counts_own_commits;
   limits.keeps_unpublished = !options.counts_own_commits && !options.is_urgent;
+  limits.daily_points = options.daily_points;
+  limits.monthly_points = options.monthly_points;
   return limits;
 }
 
@@ -97,7 +101,7 @@ bool may_hold_position(const json::object& summary) {
 class Retention {
  public:
   Retention(const TableMetadata& table, Limits limits, UnixMs now)
-      : table_(table.json()), log_(table.history().log), limits_(limits), now_(now) {
+      : document_(table), table_(table.json()), log_(table.history().log), limits_(limits), now_(now) {
     for (const HistoryItem& item : table.history().snapshots) {
       const json::object& snapshot = item.as_object();
       // The time of a compaction's commit is a wrong clock's if it is that far ahead. `now` may lag by a day.
@@ -125,6 +129,8 @@ class Retention {
     count_former_heads();
     if (limits_.keeps_restore_points) propose_restore_points();
     apply_restore_points();
+    apply_long_term_points(PointPeriod::day, limits_.daily_points);
+    apply_long_term_points(PointPeriod::month, limits_.monthly_points);
     for (const auto& [id, snapshot] : snapshots_) {
       if (snapshot.kept) continue;
       const std::int64_t age_ms = limits_.snapshot_age_ms;
@@ -207,7 +213,9 @@ class Retention {
 
   void apply_ref(std::string_view name, const json::object& ref) {
     Snapshot& head = snapshots_.at(number(ref, "snapshot-id"));
-    if (is_restore_point(name, ref)) {
+    if (limits_.daily_points != 0 && is_restore_point(PointPeriod::day, name, ref)) return;
+    if (limits_.monthly_points != 0 && is_restore_point(PointPeriod::month, name, ref)) return;
+    if (is_restore_point(PointPeriod::hour, name, ref)) {
       restore_points_[std::string(name)] = &head;
       return;
     }
@@ -288,17 +296,15 @@ class Retention {
 
   /// For each hour that ends in the part of the snapshot log that the count cuts off.
   void propose_restore_points() {
-    const auto hour_of = [this](std::size_t i) {
-      return log_[i].time() / kRestorePointPeriodMs * kRestorePointPeriodMs;
-    };
+    const auto hour_of = [this](std::size_t i) { return period_start(PointPeriod::hour, log_[i].time()); };
     bool is_cut = false;
     for (std::size_t next = log_.size(); next-- > 1;) {
       const auto found = snapshots_.find(log_[next - 1].snapshot_id());
       if (found == snapshots_.end()) continue;
       is_cut = is_cut || found->second.beyond_count;
       if (!is_cut || hour_of(next) <= hour_of(next - 1) || hour_of(next) > now_) continue;
-      std::string name = restore_point_name(hour_of(next) - 1);
-      if (!restore_point_time(name) || child(table_, "refs").contains(name)) continue;
+      std::string name = restore_point_name(PointPeriod::hour, hour_of(next) - 1);
+      if (!restore_point_time(PointPeriod::hour, name) || child(table_, "refs").contains(name)) continue;
       restore_points_.emplace(std::move(name), &found->second);
     }
   }
@@ -307,13 +313,28 @@ class Retention {
     const std::int64_t age_ms = std::min(limits_.snapshot_age_ms, limits_.ref_age_ms);
     std::size_t newer = restore_points_.size();
     for (const auto& [name, snapshot] : restore_points_) {
-      const bool stays = --newer < kRestorePointsMax && is_within(restore_point_time(name).value(), age_ms);
+      const bool stays =
+          --newer < kRestorePointsMax && is_within(restore_point_time(PointPeriod::hour, name).value(), age_ms);
       const bool exists = child(table_, "refs").contains(name);
       snapshot->referenced = true;
       snapshot->kept = snapshot->kept || stays;
       if (stays && !exists) plan_.restore_points[name] = snapshot->id;
       if (!stays && exists) plan_.refs.push_back(name);
     }
+  }
+
+  void apply_long_term_points(PointPeriod period, std::uint32_t count) {
+    if (count == 0) return;
+    const LongTermPoints points = plan_long_term_points(document_, period, count, now_);
+    plan_.refs.insert(plan_.refs.end(), points.expired.begin(), points.expired.end());
+    for (const auto& [name, id] : points.kept) {
+      snapshots_.at(id).kept = true;
+      if (child(table_, "refs").contains(name)) continue;
+      plan_.restore_points[name] = id;
+      plan_.adds_long_term_points = true;
+    }
+    if (points.kept.empty()) return;
+    plan_.next_change = std::min(plan_.next_change.value_or(kForever), period_start(period, now_, 1));
   }
 
   /// Returns how many snapshots from the head on the writers need, and the writer that needs most. `last` is the
@@ -341,6 +362,7 @@ class Retention {
     return {needed, deepest};
   }
 
+  const TableMetadata& document_;
   const json::object& table_;
   const HistoryList& log_;
   Limits limits_;

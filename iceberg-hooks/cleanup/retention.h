@@ -28,7 +28,9 @@ struct ExpiryPlan {
   std::size_t held = 0;
   std::string holder;
 
-  bool empty() const { return refs.empty() && snapshots.empty(); }
+  bool adds_long_term_points = false;  ///< Those do not wait for a snapshot to expire.
+
+  bool empty() const { return refs.empty() && snapshots.empty() && !adds_long_term_points; }
 };
 
 /// Applies the snapshot retention policy of the Iceberg specification. Errc::unprocessable for an invalid property.

@@ -11,6 +11,7 @@ firn_library(iceberg_model
     partitioning.cpp
     partitioning.h
     primitive_columns.cpp
+    restore_points.cpp
     schema.cpp
     schema.h
     snapshot_history.cpp

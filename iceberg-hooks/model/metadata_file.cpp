@@ -161,6 +161,12 @@ Result<std::string> write_metadata_file(const json::object& document, const Snap
 
 bool exceeds_metadata_limit(const Error& failure) { return failure.detail == kOverLimitDetail; }
 
+bool is_catalog_file_name(std::string_view path) {
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  const std::size_t digits = name.find_first_not_of("0123456789");
+  return name.ends_with(".metadata.json") && digits > 0 && digits < 10 && name[digits] == '-';
+}
+
 std::uint32_t metadata_file_number(std::string_view path) {
   path.remove_prefix(path.rfind('/') + 1);
   if (path.starts_with('v')) path.remove_prefix(1);

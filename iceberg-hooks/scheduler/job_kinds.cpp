@@ -143,6 +143,8 @@ ExpiryOptions expiry_options(const Policy& policy, const Policy::Value& uncounte
   }
   options.uncounted_age = duration_of(uncounted_age);
   options.keeps_restore_points = is_on(policy.restore_points);
+  options.daily_points = static_cast<std::uint32_t>(policy.daily_points.value_or(0));
+  options.monthly_points = static_cast<std::uint32_t>(policy.monthly_points.value_or(0));
   options.removes_metadata_files = is_on(policy.expire) && policy.expires_metadata;
   return options;
 }

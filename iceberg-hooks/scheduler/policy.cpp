@@ -53,6 +53,8 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"expire_retain_last", &Policy::expire_retain_last, Kind::count, 1, kCountMax},
     {"expire_max_snapshots", &Policy::expire_max_snapshots, Kind::count_or_off, 0, kCountMax},
     {"restore_points", &Policy::restore_points, Kind::on_off},
+    {"daily_points", &Policy::daily_points, Kind::count_or_off, 0, 1000},
+    {"monthly_points", &Policy::monthly_points, Kind::count_or_off, 0, 1000},
     {"orphans", &Policy::orphans, Kind::on_off},
     {"orphans_older_than", &Policy::orphans_older_than, Kind::duration, seconds_of(kWriterGracePeriod), kSecondsMax},
     {"exclusive_location", &Policy::exclusive_location, Kind::on_off},
@@ -60,6 +62,7 @@ constexpr auto kSettings = std::to_array<Setting>({
     {"delete_versions", &Policy::delete_versions, Kind::on_off},
     {"cold_after", &Policy::cold_after, Kind::duration, 0, kSecondsMax},
 });
+constexpr std::array kOffIfUnset{&Policy::delete_versions, &Policy::daily_points, &Policy::monthly_points};
 /// The settings that are text.
 constexpr std::string_view kColdTier = "cold_tier", kClusterBy = "cluster_by", kExtraLocation = "extra_location";
 constexpr std::size_t kColumnListBytesMax = 2000;
@@ -315,7 +318,7 @@ boost::json::object PolicyLevels::describe() const {
   boost::json::object described;
   for (const Setting& setting : kSettings) {
     Policy::Value value = values.*setting.member;
-    if (setting.member == &Policy::delete_versions) value = is_on(value);
+    if (std::ranges::count(kOffIfUnset, setting.member) != 0) value = value.value_or(0);
     const bool has_property = !value && setting.member != &Policy::cold_after;
     boost::json::object row{{"value", nullptr}, {"source", has_property ? "table property" : "default"}};
     if (value) row["value"] = format_setting(setting.kind, *value);

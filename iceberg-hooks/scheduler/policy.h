@@ -38,6 +38,7 @@ struct Policy {
   Value writer_pause;
   Value compaction_window;  ///< 0: the whole day. Otherwise `kDayMinutes` times its first minute, plus its length.
   Value delete_versions;    ///< Stays unset in the effective policy: an explicit 0 also ends the warnings.
+  Value daily_points, monthly_points;  ///< They stay unset in the effective policy, which schedules store.
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };

@@ -13,6 +13,7 @@
 #include "firn/iceberg/tiering.h"
 #include "firn/metadata/entries.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/metadata/site_settings.h"
 #include "policy.h"
 #include "table_key.h"
 
@@ -27,7 +28,7 @@ inline constexpr std::string_view kTrashKind = "table-trash";
 /// Value: a Policy. For a warehouse, in its bucket's scope under the empty key. For a remote catalog or table, in the
 /// cluster scope under its key. A namespace follows its parent: see `policy_key`. A built-in table has its policy in
 /// its row.
-inline constexpr std::string_view kPolicyKind = "table-policy";
+inline constexpr std::string_view kPolicyKind = metadata::kTablePolicyKind;
 /// Key: `share_key`. No value. The node that claims the share removes it.
 inline constexpr std::string_view kOfferKind = "table-offer";
 /// Key: the table's, a slash, and the key of an object that a shared compaction may have written. No value.

@@ -17,7 +17,7 @@ using metadata::EntryChange;
 using objects::BucketKey;
 using objects::BucketKeyPtr;
 
-constexpr std::string_view kKeyKind = "kms-key";
+constexpr std::string_view kKeyKind = metadata::kWrappedKeyKind;
 constexpr std::string_view kSlotKind = "kms-slot";
 
 /// A bucket key outlives the loss of its master key by at most this time.

@@ -8,6 +8,8 @@
 
 #include "firn/base/sleep.h"
 #include "firn/base/try.h"
+#include "firn/base/wait_on.h"
+#include "firn/metadata/entries.h"
 #include "groups/groups_node.h"
 #include "groups/on_drives.h"
 #include "query/query.h"
@@ -19,6 +21,17 @@ namespace {
 /// Buckets are made and drives go out at people's pace: a second try nearly always does.
 constexpr int kBackupAttemptsMax = 50;
 constexpr std::chrono::milliseconds kPause{100};
+
+/// Changes when a key is added.
+Task<Revision> newest_key_revision(Client& client) {
+  Revision newest = kAbsent;
+  for (ListEntries query{.scope = kClusterScope, .kind = kWrappedKeyKind};;) {
+    CO_TRY_LET(const Page<Entry> page, co_await client.read(query));
+    for (const Entry& entry : page.rows) newest = std::max(newest, entry.revision);
+    if (!page.truncated) co_return newest;
+    query.start_after = page.rows.back().key;
+  }
+}
 
 }  // namespace
 
@@ -42,6 +55,7 @@ Result<bool> fit_together(const std::vector<const Reader*>& groups) {
 
 /// Runs on one thread, because the states' locks belong to the thread that took them.
 Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
+  TRY_LET(const Revision keys_before, wait_on(runtime_.io(0), newest_key_revision(client())));
   // Group 0 first: a change that it records was made in the other groups earlier.
   std::vector<std::unique_ptr<LocalNode::HeldState>> held;
   std::vector<const Reader*> groups;
@@ -51,8 +65,16 @@ Result<bool> GroupsNode::try_backup(const std::filesystem::path& file) {
     held.push_back(std::move(state));
   }
   TRY_LET(const bool fits, fit_together(groups));
-  if (fits) TRY(write_backup(groups, file));
-  return fits;
+  if (!fits) return false;
+  // A later group may use a key that was stored after group 0's snapshot. The read must not wait under the locks.
+  auto keys_after = begin_on(runtime_.io(0), newest_key_revision(client()));
+  const Result<> written = write_backup(groups, file);
+  held.clear();
+  const bool has_all_keys = keys_after.get().value_or(keys_before + 1) == keys_before;
+  TRY(written);
+  std::error_code ignored;  // The next attempt then reports that the file exists.
+  if (!has_all_keys) std::filesystem::remove(file, ignored);
+  return has_all_keys;
 }
 
 Task<> GroupsNode::backup(std::filesystem::path file) {

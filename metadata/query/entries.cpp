@@ -1,3 +1,4 @@
+#include "firn/metadata/counters.h"
 #include "firn/metadata/request_client.h"
 #include "firn/metadata/table_queue.h"
 #include "query/query.h"
@@ -57,8 +58,14 @@ Result<UploadPage> run_list_uploads(const Reader& state, const ListUploads& list
 
 Result<BucketUsage> run_get_usage(const Reader& state, const GetUsage& get) { return query::usage(state, get.bucket); }
 
+Result<Counters> get_counters(const Reader& state, const GetCounters&) {
+  TRY_LET(const Progress progress, load_progress(state));
+  return Counters{progress.next_freed, progress.next_lease};
+}
+
 }  // namespace
 
+extern const QueryType kGetCounters = query_type<get_counters>(1, Snapshot::no);
 extern const QueryType kFindUpload = query_type<run_find_upload>(1, Snapshot::no);
 extern const QueryType kListParts = query_type<run_list_parts>(1, Snapshot::yes);
 extern const QueryType kListUploads = query_type<run_list_uploads>(1, Snapshot::yes);

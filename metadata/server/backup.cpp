@@ -352,7 +352,7 @@ Result<Node::BackupSummary> summarise_backup(const std::filesystem::path& path) 
   TRY_LET(const PosixFile file, PosixFile::open(path, O_RDONLY));
   TRY_LET(const BackupHeader header, read_header(file));
   std::optional<MapRecord> map;
-  Node::BackupSummary summary;
+  Node::BackupSummary summary{.feature_level = header.feature_level};
   const std::string wanted = keys::cluster_map(), progress_key = keys::progress();
   BlockReader blocks(file);
   // All groups have the same.

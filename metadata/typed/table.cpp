@@ -13,7 +13,7 @@ extern const CommandType kChangeEntries, kCreateBucketWithEntries, kPutNamespace
 extern const QueryType kGetFeatureLevel, kGetEntry, kListEntries, kGetNamespace, kListNamespaces, kGetTable,
     kGetTableById, kListTables, kListPendingTables, kListPins, kGetPins, kGetOutcome, kOverlapsTableLocation,
     kListAllTables, kListEntriesTogether, kGetTableClaims, kGetTableFiles, kGetTableAtKey, kFindUpload, kListParts,
-    kListUploads, kGetUsage;
+    kListUploads, kGetUsage, kGetCounters;
 
 namespace {
 
@@ -54,6 +54,7 @@ constexpr std::array kOwnQueries{
     &kListParts,
     &kListUploads,
     &kGetUsage,
+    &kGetCounters,
 };
 
 const std::array<RequestTable, 9>& all_tables() {

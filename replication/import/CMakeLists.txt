@@ -6,26 +6,26 @@ firn_library(import
     buckets.cpp
     buckets.h
     encryption.cpp
-    encryption.h
     estimate.cpp
-    estimate.h
     importer.cpp
     key_sync.cpp
-    key_sync.h
     report.cpp
-    report.h
     responses.cpp
-    responses.h
     session.cpp
-    session.h
     settings.cpp
     settings.h
     source.cpp
-    source.h
     transfer.cpp
-    transfer.h
   HEADERS
+    include/firn/import/encryption.h
+    include/firn/import/estimate.h
     include/firn/import/importer.h
+    include/firn/import/key_sync.h
+    include/firn/import/report.h
+    include/firn/import/responses.h
+    include/firn/import/session.h
+    include/firn/import/source.h
+    include/firn/import/transfer.h
   DEPS base hash gateway jobs lifecycle_rules metadata_client objects outbound
   LINKS pugixml::pugixml
   PUBLIC_LINKS Boost::json

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "key_sync.h"
-#include "session.h"
-#include "source.h"
+#include "firn/import/key_sync.h"
+#include "firn/import/session.h"
+#include "firn/import/source.h"
 
 namespace firn::importing {
 

@@ -14,11 +14,11 @@
 
 #include "bucket_pass.h"
 #include "firn/base/gather.h"
+#include "firn/import/source.h"
+#include "firn/import/transfer.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/objects/names.h"
 #include "settings.h"
-#include "source.h"
-#include "transfer.h"
 
 namespace firn::importing {
 namespace {
@@ -170,17 +170,6 @@ Task<BucketId> find_or_create(Session& session, const Plan& plan) {
   co_return bucket->id;
 }
 
-void add_notes(Report& report, const BucketReport& bucket) {
-  const auto note = [&](std::uint64_t count, std::string_view text) {
-    if (count > 0) report.note(bucket.name, fmt::format("Versions {}: {}.", text, count));
-  };
-  note(bucket.decrypted, "that are encrypted at the source, and are stored unencrypted because Firn has no master key");
-  note(bucket.rekeyed, "that use the default master key, because Firn has no key with the name of their KMS key");
-  note(bucket.unverified,
-       "that were checked only by their length and a second read, because the source gives no usable digest");
-  note(bucket.new_etags, "that have a new ETag, because the source's is not in S3's format");
-}
-
 /// Both listings start after the copy has ended, so that they notice clients that still write.
 Task<> compare_bucket(Session& session, const Plan& plan, const Destination& destination) {
   BucketReport& report = *plan.report;
@@ -220,7 +209,7 @@ Task<> import_bucket(Session& session, const Plan& plan) {
   CO_TRY(co_await settings.copy(plan.versioning));
   report.timing.settings = SteadyClock::now() - start;
   const Result<> copied = co_await run_pass(session, plan.source, destination, Pass::copy);
-  add_notes(session.report, report);
+  session.report.note_conversions(report);
   CO_TRY(copied);
   report.state = "comparing";
   CO_TRY(co_await compare_bucket(session, plan, destination));

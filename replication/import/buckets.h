@@ -1,6 +1,6 @@
 #pragma once
 
-#include "session.h"
+#include "firn/import/session.h"
 
 namespace firn::importing {
 

@@ -1,4 +1,4 @@
-#include "encryption.h"
+#include "firn/import/encryption.h"
 
 #include "firn/objects/key_source.h"
 

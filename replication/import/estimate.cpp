@@ -1,4 +1,4 @@
-#include "estimate.h"
+#include "firn/import/estimate.h"
 
 #include <algorithm>
 

@@ -1,5 +1,7 @@
 #include "firn/import/importer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <mutex>
@@ -8,15 +10,14 @@
 #include "buckets.h"
 #include "firn/base/log.h"
 #include "firn/base/try.h"
+#include "firn/import/report.h"
+#include "firn/import/responses.h"
+#include "firn/import/session.h"
 #include "firn/outbound/url.h"
-#include "report.h"
-#include "responses.h"
-#include "session.h"
 
 namespace firn::importing {
 namespace {
 
-constexpr std::string_view kJobName = "import";
 constexpr std::uint64_t kTransfersMax = 128;
 constexpr std::uint64_t kTimeoutSecondsDefault = 30;
 constexpr std::uint64_t kTimeoutSecondsMax = 300;
@@ -46,19 +47,20 @@ Result<outbound::Origin> complete(Options& options) {
 }  // namespace
 
 struct Importer::State {
-  State(Runtime& given_runtime, objects::Store& given_store) : runtime(given_runtime), store(given_store) {}
+  State(Runtime& given_runtime, objects::Store& given_store, RunKind given_kind)
+      : runtime(given_runtime), store(given_store), kind(given_kind) {}
 
   Task<jobs::Outcome> step() {
     if (!session) co_return jobs::Outcome{};
-    log::info("import from {} started", session->options.url);
+    log::info("{} from {} started", kind.noun, session->options.url);
     Result<> result;
     try {
-      result = co_await import_buckets(*session);
+      result = co_await work(*session);
     } catch (const std::exception& thrown) {
       result = error(Errc::internal, thrown.what());
     }
-    const std::string summary =
-        "import from " + session->options.url + (result ? " finished" : " stopped: " + describe(result.error()));
+    const std::string summary = fmt::format("{} from {} {}", kind.noun, session->options.url,
+                                            result ? "finished" : "stopped: " + describe(result.error()));
     log::info("{}", summary);
     report->end(result);
     const std::scoped_lock lock(mutex);
@@ -66,27 +68,30 @@ struct Importer::State {
     co_return jobs::Outcome{.kind = jobs::Outcome::Kind::worked, .reason = summary};
   }
 
-  void abort(const char* reason) {
+  void abort(std::string reason) {
     const std::scoped_lock lock(mutex);
-    if (session) session->abort(client_error(Errc::cancelled, reason));
+    if (session) session->abort(client_error(Errc::cancelled, std::move(reason)));
   }
 
   Runtime& runtime;
   objects::Store& store;
+  const RunKind kind;
   jobs::Runner* runner = nullptr;
+  Work work;
   std::unique_ptr<Report> report;
   std::mutex mutex;  // Held to change the members below, and to read them from the main thread.
   std::unique_ptr<Session> session;
   bool stopped = false;
 };
 
-Importer::Importer(Runtime& runtime, objects::Store& store) : state_(std::make_unique<State>(runtime, store)) {}
+Importer::Importer(Runtime& runtime, objects::Store& store, RunKind kind)
+    : state_(std::make_unique<State>(runtime, store, kind)) {}
 
 Importer::~Importer() = default;
 
 void Importer::start(jobs::Runner& runner) {
   state_->runner = &runner;
-  runner.add({.name = std::string(kJobName),
+  runner.add({.name = std::string(state_->kind.job),
               .scope = jobs::Scope::node,
               .interval = std::chrono::hours(1),
               .step = [state = state_.get()](jobs::Run&) { return state->step(); }});
@@ -100,7 +105,7 @@ void Importer::stop() {
   state_->abort("the server is stopping");
 }
 
-Task<boost::json::object> Importer::begin(Options options) {
+Task<boost::json::object> Importer::begin(Options options, Work work) {
   State& state = *state_;
   CO_TRY_LET(outbound::Origin origin, complete(options));
   const metadata::GetFeatureLevel query;
@@ -110,14 +115,14 @@ Task<boost::json::object> Importer::begin(Options options) {
   const std::scoped_lock lock(state.mutex);
   if (state.stopped || state.runner == nullptr) co_return error(Errc::slow_down, "the server is starting or stopping");
   if (state.session && state.session->options != options) {
-    co_return client_error(Errc::invalid_request,
-                           "An import with other options is running. Wait for it, or run `firn import --cancel`.");
+    co_return client_error(Errc::invalid_request, std::string(state.kind.if_busy));
   }
   if (!state.session) {
-    state.report = std::make_unique<Report>(options);
+    state.work = work ? std::move(work) : Work(import_buckets);
+    state.report = std::make_unique<Report>(options, state.kind.noun);
     state.session =
         std::make_unique<Session>(state.runtime, state.store, *state.report, std::move(options), std::move(origin));
-    state.runner->wake(kJobName);
+    state.runner->wake(state.kind.job);
   }
   co_return status();
 }
@@ -127,6 +132,6 @@ boost::json::object Importer::status() const {
   return state_->report->status();
 }
 
-void Importer::cancel() { state_->abort("the import was cancelled"); }
+void Importer::cancel() { state_->abort(fmt::format("the {} was cancelled", state_->kind.noun)); }
 
 }  // namespace firn::importing

@@ -1,4 +1,4 @@
-#include "key_sync.h"
+#include "firn/import/key_sync.h"
 
 #include <algorithm>
 #include <array>
@@ -339,11 +339,12 @@ class KeySync {
 };
 
 /// A key comes first among those that it is a prefix of.
-Task<History> list_again(Source& source, std::string key) {
-  Histories histories(source, key);
+Task<> list_again(Source& source, History& history) {
+  Histories histories(source, history.key);
   CO_TRY_LET(std::optional<History> first, co_await histories.next());
-  if (!first || first->key != key) first = History{.key = std::move(key)};
-  co_return *std::move(first);
+  if (!first || first->key != history.key) first = History{.key = history.key};
+  history = *std::move(first);
+  co_return Unit{};
 }
 
 bool may_pass(Errc code, int attempt, int damaged_attempts) {
@@ -353,15 +354,14 @@ bool may_pass(Errc code, int attempt, int damaged_attempts) {
 
 }  // namespace
 
-Task<> sync_key(Worker& worker, Pass pass, History history) {
+Task<std::optional<Error>> repeat_for_key(Worker& worker, KeyStep step, KeyStep after_change) {
   auto pause = kFirstPause;
   int damaged_attempts = 0;
   for (int attempt = 1;; ++attempt, pause *= 3) {
     const std::uint64_t commits = worker.commits;
-    KeySync sync(worker, pass, history);
-    const Result<> result = co_await sync.run();
+    const Result<> result = co_await step();
     CO_TRY(worker.session.running());
-    if (is_among(result.code(), kEndsRun)) co_return result;
+    if (is_among(result.code(), kEndsRun)) co_return result.error();
     const bool interrupted = result.code() == Errc::io_error || result.code() == Errc::request_timeout;
     if (interrupted && worker.commits != commits) {
       attempt = 1;
@@ -370,15 +370,22 @@ Task<> sync_key(Worker& worker, Pass pass, History history) {
     if (result.code() == Errc::bad_digest) ++damaged_attempts;
     if (result || !may_pass(result.error().code, attempt, damaged_attempts)) {
       // An outage would fail every key in turn.
-      if (result.code() == Errc::durability_unavailable) co_return result;
+      if (result.code() == Errc::durability_unavailable) co_return result.error();
       if (interrupted || result.code() == Errc::access_denied) CO_TRY(co_await worker.source.ping());
-      sync.publish(result);
-      co_return Unit{};
+      co_return result ? std::nullopt : std::optional(result.error());
     }
     CO_TRY(co_await worker.session.pause(pause));
-    if (result.code() != Errc::source_changed) continue;
-    CO_TRY_LET(history, co_await list_again(worker.source, history.key));
+    if (result.code() == Errc::source_changed && after_change) CO_TRY(co_await after_change());
   }
+}
+
+Task<> sync_key(Worker& worker, Pass pass, History history) {
+  std::optional<KeySync> sync;
+  const KeyStep attempt = [&] { return sync.emplace(worker, pass, history).run(); };
+  const KeyStep after_change = [&] { return list_again(worker.source, history); };
+  CO_TRY_LET(const std::optional<Error> failure, co_await repeat_for_key(worker, attempt, after_change));
+  if (sync) sync->publish(failure ? Result<>(*failure) : Result<>());
+  co_return Unit{};
 }
 
 }  // namespace firn::importing

@@ -1,4 +1,6 @@
-#include "report.h"
+#include "firn/import/report.h"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <functional>
@@ -49,8 +51,9 @@ std::string describe(const Error& failure) {
   return gateway::documents::message_of(failure);
 }
 
-Report::Report(const Options& options)
-    : head_{{"id", to_string(random_uuid())},
+Report::Report(const Options& options, std::string_view noun)
+    : noun_(noun),
+      head_{{"id", to_string(random_uuid())},
             {"state", "running"},
             {"url", options.url},
             {"refresh", options.refresh},
@@ -65,7 +68,7 @@ BucketReport& Report::add_bucket(std::string name) {
 }
 
 void Report::note(std::string_view bucket, std::string_view text) {
-  log::info("import of {}: {}", bucket, text);
+  log::info("{} of {}: {}", noun_, bucket, text);
   const std::scoped_lock lock(mutex_);
   // Several buckets are in progress at once. The notes are kept in the order of their names.
   const std::string name = shown(bucket);
@@ -76,14 +79,15 @@ void Report::note(std::string_view bucket, std::string_view text) {
 
 void Report::fail(BucketReport& bucket, const Finding& finding) {
   ++bucket.failures;
-  log::warn("import of {}/{} (version {}) failed: {}", bucket.name, finding.key, finding.version_id, finding.reason);
+  log::warn("{} of {}/{} (version {}) failed: {}", noun_, bucket.name, finding.key, finding.version_id, finding.reason);
   const std::scoped_lock lock(mutex_);
   add(failures_, bucket, finding);
 }
 
 void Report::differ(BucketReport& bucket, const Finding& finding) {
   ++bucket.differences;
-  log::info("import of {}/{} (version {}) differs: {}", bucket.name, finding.key, finding.version_id, finding.reason);
+  log::info("{} of {}/{} (version {}) differs: {}", noun_, bucket.name, finding.key, finding.version_id,
+            finding.reason);
   const std::scoped_lock lock(mutex_);
   add(differences_, bucket, finding);
   if (differing_keys_.size() < kDifferingKeysMax) differing_keys_.insert(hash_of_key(bucket, finding.key));
@@ -100,6 +104,23 @@ void Report::add(json::array& list, const BucketReport& bucket, const Finding& f
                               {"key", shown(finding.key)},
                               {"version_id", shown(finding.version_id)},
                               {"reason", shown(finding.reason)}});
+}
+
+void Report::note_conversions(const BucketReport& bucket) {
+  const auto count_note = [&](std::uint64_t count, std::string_view text) {
+    if (count > 0) note(bucket.name, fmt::format("Versions {}: {}.", text, count));
+  };
+  count_note(bucket.decrypted,
+             "that are encrypted at the source, and are stored unencrypted because Firn has no master key");
+  count_note(bucket.rekeyed, "that use the default master key, because Firn has no key with the name of their KMS key");
+  count_note(bucket.unverified,
+             "that were checked only by their length and a second read, because the source gives no usable digest");
+  count_note(bucket.new_etags, "that have a new ETag, because the source's is not in S3's format");
+}
+
+void Report::set(std::string_view name, json::value value) {
+  const std::scoped_lock lock(mutex_);
+  head_[name] = std::move(value);
 }
 
 void Report::set_estimate(FinalRunEstimate estimate) {

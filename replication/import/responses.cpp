@@ -1,4 +1,4 @@
-#include "responses.h"
+#include "firn/import/responses.h"
 
 #include <algorithm>
 #include <iterator>

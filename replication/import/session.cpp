@@ -1,4 +1,4 @@
-#include "session.h"
+#include "firn/import/session.h"
 
 #include <algorithm>
 #include <boost/asio/post.hpp>

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "encryption.h"
 #include "firn/base/digest.h"
 #include "firn/gateway/documents.h"
+#include "firn/import/encryption.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/dialect.h"
 #include "firn/metadata/due_keys.h"

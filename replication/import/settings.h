@@ -5,15 +5,12 @@
 #include <string>
 #include <string_view>
 
+#include "firn/import/session.h"
+#include "firn/import/source.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/versions.h"
-#include "session.h"
-#include "source.h"
 
 namespace firn::importing {
-
-/// The kind of a bucket's entries that record its import. They are local to the site.
-inline constexpr std::string_view kImportKind = "import";
 
 /// Copies the settings of one bucket, and names in the report those that Firn does not take.
 ///

@@ -1,4 +1,4 @@
-#include "source.h"
+#include "firn/import/source.h"
 
 #include <algorithm>
 #include <functional>

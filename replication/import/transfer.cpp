@@ -1,4 +1,4 @@
-#include "transfer.h"
+#include "firn/import/transfer.h"
 
 #include <fmt/format.h>
 
@@ -9,12 +9,12 @@
 #include <utility>
 #include <vector>
 
-#include "encryption.h"
 #include "firn/base/ascii.h"
 #include "firn/base/buffer.h"
 #include "firn/base/digest.h"
 #include "firn/base/invariant.h"
 #include "firn/base/numbers.h"
+#include "firn/import/encryption.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"
 #include "firn/objects/encryption.h"
@@ -28,6 +28,7 @@ using metadata::ChecksumType;
 using metadata::Encryption;
 using metadata::Part;
 using outbound::Download;
+using outbound::kSourceVersionName;
 using Fields = Source::Fields;
 
 /// An interruption loses at most one piece, or one part of a multipart object.
@@ -137,7 +138,9 @@ class Transfer {
     command_.attributes = headers_.attributes;
     command_.attributes.encryption = upload_.attributes.encryption;
     CO_TRY(FIRN_INVARIANT(!encryption_.is_on() || command_.attributes.encryption.is_on()));
-    if (headers_.has_tags) {
+    if (worker_.original != nullptr) {
+      take_original(*worker_.original);
+    } else if (headers_.has_tags) {
       CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(key_, version_));
     }
     co_return Unit{};
@@ -147,16 +150,39 @@ class Transfer {
     if (staged_.committed) staged_.committed();
     BucketReport& report = *worker_.destination.report;
     if (!verified_) ++report.unverified;
-    const Encryption &theirs = headers_.attributes.encryption, &ours = command_.attributes.encryption;
+    const Encryption &theirs = wanted_encryption(), &ours = command_.attributes.encryption;
     if (theirs.is_on() && !ours.is_on()) ++report.decrypted;
     if (ours.is_on() && !theirs.kms_key.empty() && encryption_.kms_key.empty()) ++report.rekeyed;
-    if (!etag_parts_) ++report.new_etags;
+    if (!etag_parts_ && worker_.original == nullptr) ++report.new_etags;
   }
 
  private:
+  Result<> take_headers(const outbound::Response& response) {
+    TRY_LET(headers_, parse_object_headers(response));
+    if (worker_.original != nullptr) headers_.checksum = worker_.original->checksum;
+    return {};
+  }
+
+  void take_original(const Original& original) {
+    metadata::Attributes& attributes = command_.attributes;
+    std::erase_if(attributes.user_metadata, [](const auto& each) { return each.first == kSourceVersionName; });
+    attributes.storage_class = original.storage_class;
+    attributes.tags = original.tags;
+    attributes.retention = worker_.destination.object_lock ? original.retention : metadata::Retention();
+    attributes.legal_hold = worker_.destination.object_lock ? original.legal_hold : metadata::LegalHold::unset;
+    // An ETag must count the version's parts.
+    const auto parts = parts_of_etag(original.etag);
+    if (parts == 0U) command_.parts.clear();
+    if (parts == 0U || parts == command_.parts.size()) command_.etag = original.etag;
+  }
+
+  const Encryption& wanted_encryption() const {
+    return worker_.original != nullptr ? worker_.original->encryption : headers_.attributes.encryption;
+  }
+
   /// Uses the source's encryption, or else the default of the Firn bucket.
   Task<> choose_encryption() {
-    const Encryption& theirs = headers_.attributes.encryption;
+    const Encryption& theirs = wanted_encryption();
     if (theirs.is_on() && theirs != worker_.last_encryption.first) {
       CO_TRY_LET(Encryption closest, co_await closest_encryption(store_, command_.bucket, theirs));
       worker_.last_encryption = {theirs, std::move(closest)};
@@ -175,7 +201,7 @@ class Transfer {
   Task<> fetch_whole() {
     const Fields none;
     CO_TRY_LET(auto download, co_await worker_.source.get(key_, version_, none, none));
-    CO_TRY_LET(headers_, parse_object_headers(download->head()));
+    CO_TRY(take_headers(download->head()));
     CO_TRY(co_await choose_encryption());
     digests_.emplace(true, headers_.checksum.algorithm);
     ResponseBody body(worker_, std::move(download), version_.size_bytes, *digests_);
@@ -195,7 +221,7 @@ class Transfer {
   Task<> fetch_pieces() {
     const Fields none;
     CO_TRY_LET(const outbound::Response head, co_await worker_.source.head(key_, version_, none));
-    CO_TRY_LET(headers_, parse_object_headers(head));
+    CO_TRY(take_headers(head));
     CO_TRY(co_await choose_encryption());
     // Not every store counts the tags in the response to a HEAD.
     headers_.has_tags = true;
@@ -356,7 +382,7 @@ class Transfer {
     std::string etag;
     if (etag_parts_ == 0U) etag = md5_digits;
     if (!parts.empty()) etag = etag_of_parts(parts);
-    verified_ = checksum_matches || etag == command_.etag;
+    verified_ = checksum_matches || (etag == command_.etag && worker_.original == nullptr);
     const bool etag_must_match = !etag.empty() && trusts_etag();
     if (!verified_ && !checksum.empty()) {
       return client_error(Errc::bad_digest, "the received bytes do not match the source's checksum");
@@ -434,6 +460,10 @@ Task<metadata::NewestVersion> copy_version(Worker& worker, const std::string& ke
       .bucket = destination.bucket, .fence = destination.fence, .key = key, .newest = newest, .source = version};
   Transfer transfer(worker, command);
   if (!version.delete_marker) CO_TRY(co_await transfer.prepare());
+  if (worker.original != nullptr) {
+    command.source.modified_ms = worker.original->modified_ms;
+    command.is_restore = true;
+  }
   if (before_commit) {
     CO_TRY_LET(command.newest, co_await before_commit());
   }

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "firn/base/assert.h"
-#include "responses.h"
+#include "firn/import/responses.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace firn::importing;

@@ -74,6 +74,8 @@ firn_library(cli
     http_client.h
     identity_commands.cpp
     identity_commands.h
+    import_run.cpp
+    import_run.h
     job_run.cpp
     job_run.h
     json_fields.cpp
@@ -103,7 +105,10 @@ firn_library(cli
     backup_source.cpp
     backup_source.h
     commands/about.cpp
+    commands/backup_restore.cpp
     commands/bucket.cpp
+    commands/bucket_backup.cpp
+    commands/bucket_backup.h
     commands/table_drop.cpp
     commands/table_rollback.cpp
     examples.cpp

@@ -75,6 +75,17 @@ Result<boost::json::object> BackupSource::list(const Location& location) {
   return backup::listing_json(location.text(), backup::backups_in(files, std::nullopt));
 }
 
+bool BackupSource::is_held(const std::string& name, const Location& target, const Uuid& cluster) {
+  const auto files = files_at(target).value_or({});
+  auto backups = backup::backups_in(files, cluster);
+  std::erase_if(backups, [](const auto& each) { return each.name.series == backup::kManualSeries; });
+  if (backups.empty()) return false;
+  const backup::Name& newest = backups.back().name;
+  const std::chrono::milliseconds age(system_clock_source().now_unix_ms() - newest.time_ms);
+  return name.ends_with(newest.text()) && age < backup::kHoldMin &&
+         std::ranges::count(files, backup::released_marker(newest), &backup::StoredFile::name) == 0;
+}
+
 Result<backup::File> BackupSource::stage(const Environment& environment) {
   const char* const named = environment("TMPDIR");
   auto file =

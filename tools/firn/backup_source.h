@@ -37,6 +37,8 @@ class BackupSource {
     std::string previous = {};   ///< The backup before it, if it was chosen as the newest.
   };
 
+  /// Whether `name`, a Chosen::name, is the newest backup at the schedule's target, and its hold is in force.
+  bool is_held(const std::string& name, const backup::Location& target, const Uuid& cluster);
   Result<boost::json::object> list(const backup::Location& location);
   /// `text` is a file, "-", an object, or a location. At a location it chooses the newest backup of `drives`' cluster.
   /// Downloads and standard input are kept in $TMPDIR.

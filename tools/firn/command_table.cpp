@@ -23,6 +23,8 @@ extern const Command kSiteSwitchover, kSitePromote, kSiteResume;
 extern const Command kSiteResync, kSiteSkip, kSiteBlock;
 extern const Command kReplicationTargetAdd, kReplicationTargetList, kReplicationTargetResync, kReplicationTargetRemove;
 extern const Command kImport;
+extern const Command kBucketBackupAdd, kBucketBackupList, kBucketBackupVerify, kBucketBackupRestore,
+    kBucketBackupRemove;
 extern const Command kSupportBundle, kCompletion, kManual, kHelp, kVersion;
 // Each returns whole groups.
 using Commands = std::span<const Command>();
@@ -31,6 +33,7 @@ Commands bucket_commands, account_commands, entity_commands, grant_commands, pol
 
 namespace {
 
+constexpr Command kBucketBackup{.name = "backup", .summary = "Back up buckets to another S3 store, and restore them."};
 constexpr Command kCatalog{.name = "catalog", .summary = "Connect other Iceberg REST catalogs."};
 constexpr Command kErasure{.name = "erasure", .summary = "Compare and change the erasure coding of a cluster."};
 constexpr Command kMetadata{.name = "metadata", .summary = "Back up, restore and recover the metadata."};
@@ -65,6 +68,12 @@ constexpr std::array kCommands{
     &kInit,
     &kPrepare,
     &kRaiseLevel,
+    &kBucketBackup,
+    &kBucketBackupAdd,
+    &kBucketBackupList,
+    &kBucketBackupVerify,
+    &kBucketBackupRestore,
+    &kBucketBackupRemove,
     &kRecover,
     &kMetadata,
     &kBackup,
@@ -184,7 +193,7 @@ std::vector<CommandTopic> command_topics() {
       {"Drives and nodes",
        {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "erasure", "init",
         "prepare", "raise-level"}},
-      {"Checks and recovery", {"scrub", "verify", "fsck", "recover", "metadata", "deletion"}},
+      {"Checks and recovery", {"scrub", "verify", "fsck", "backup", "recover", "metadata", "deletion"}},
       {"Help", {"help", "version", "manual", "completion"}},
   };
 }

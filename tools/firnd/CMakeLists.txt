@@ -26,7 +26,7 @@ firn_library(server
     trace_service.h
   DEPS base config erasure gateway cluster node admin iceberg_catalog iceberg_pins iceberg_scheduler iceberg_system
        iceberg_tiering tracing
-       backup console audit changelog event_rules events federation iam_api identity import kms ldap lifecycle minio_admin push replication tier_mover tier_store
+       backup bucket_backup console audit changelog event_rules events federation iam_api identity import kms ldap lifecycle minio_admin push replication tier_mover tier_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 set_source_files_properties(banner.cpp console_service.cpp trace_service.cpp

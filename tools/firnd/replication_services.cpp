@@ -21,7 +21,8 @@ ReplicationServices::ReplicationServices(Node& node, identity::Directory& direct
       followers_(services_),
       reconciler_(services_, followers_),
       pusher_(node.runtime(), node.store()),
-      importer_(node.runtime(), node.store()) {
+      importer_(node.runtime(), node.store()),
+      backups_(node.runtime(), node.store()) {
   replication::serve_feed(calls_, services_);
   replication::serve_verification(calls_, services_);
   replication::serve_summaries(calls_, services_);
@@ -39,6 +40,7 @@ void ReplicationServices::start() {
     runner.add(replication::retirement_job(services_));
     pusher_.start(runner);
     importer_.start(runner);
+    backups_.start(runner);
   });
 }
 
@@ -46,6 +48,7 @@ void ReplicationServices::stop() {
   peers_.stop();
   pusher_.stop();
   importer_.stop();
+  backups_.stop();
 }
 
 }  // namespace firn::server

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "firn/bucket_backup/backups.h"
 #include "firn/identity/replication.h"
 #include "firn/import/importer.h"
 #include "firn/push/pusher.h"
@@ -12,7 +13,8 @@ namespace firn::server {
 
 class Node;
 
-/// Site replication, replication rules and imports of an open node. Must outlive the job runner's last step.
+/// Site replication, replication rules, bucket backups and imports of an open node. Must outlive the job runner's last
+/// step.
 class ReplicationServices {
  public:
   ReplicationServices(Node& node, identity::Directory& directory);
@@ -26,6 +28,7 @@ class ReplicationServices {
   const replication::Services& sites() const { return services_; }
   push::Pusher& pusher() { return pusher_; }
   importing::Importer& importer() { return importer_; }
+  bucket_backup::Backups& backups() { return backups_; }
 
  private:
   Node& node_;
@@ -38,6 +41,7 @@ class ReplicationServices {
   replication::Reconciler reconciler_;
   push::Pusher pusher_;
   importing::Importer importer_;
+  bucket_backup::Backups backups_;
 };
 
 }  // namespace firn::server

@@ -26,6 +26,7 @@
 #include "firn/base/runtime.h"
 #include "firn/base/try.h"
 #include "firn/base/wait_on.h"
+#include "firn/bucket_backup/runs.h"
 #include "firn/cluster/map/until_led.h"
 #include "firn/gateway/server.h"
 #include "firn/iceberg/pins.h"
@@ -167,6 +168,7 @@ class Process final : public Server {
   std::optional<iceberg::RemoteCatalogs> remotes_;
   std::optional<iceberg::Scheduler> scheduler_;
   std::optional<iceberg::SystemTables> system_tables_;
+  std::optional<bucket_backup::Runs> backup_runs_;
   std::optional<TraceService> traces_;
   std::optional<MinioMetricsService> minio_metrics_v2_, minio_metrics_v3_;
   std::optional<UsageMetricsService> usage_metrics_;
@@ -223,6 +225,8 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
                           &config_,
                           &*backups_};
   mounted.system_tables = &*system_tables_;
+  mounted.bucket_backups = &replication_->backups();
+  mounted.backup_runs = &*backup_runs_;
   mounted.ldap = security_.ldap();
   mounted.has_well_known_root = has_well_known_root;
   mounted.health = &watch_.monitor(mounted);
@@ -351,9 +355,11 @@ void Process::mount_catalog() {
     return last = drive_room(node_, watch_.summary(), last);
   };
   scheduler_.emplace(runtime_, node_.store(), *catalog_, *remotes_, std::move(options));
+  backup_runs_.emplace(runtime_, node_.store(), *catalog_);
   boost::asio::post(runtime_.io(0), [this] {
     jobs::Runner& runner = node_.jobs().runner();
     scheduler_->start(runner);
+    backup_runs_->importer().start(runner);
     system_tables_->start({node_.store(), *catalog_, scheduler_->commands(), deletion_->brake(), runner});
   });
 }
@@ -403,6 +409,7 @@ void Process::stop() {
   if (backups_) boost::asio::post(runtime_.io(0), [this] { backups_->stop(); });
   if (remotes_) remotes_->stop();
   if (replication_) replication_->stop();
+  if (backup_runs_) backup_runs_->importer().stop();
   if (gateway_) gateway_->stop(config_.stop_grace);
   if (system_tables_) await_stop(system_tables_->stop(), kLastCommitGrace);
   if (traces_) traces_->stop();

@@ -9,6 +9,7 @@
 #include "firn/base/log.h"
 #include "firn/base/time_formats.h"
 #include "firn/cluster/recovery/state.h"
+#include "firn/maintenance/backup_holds.h"
 
 namespace firn::backup {
 namespace {
@@ -99,6 +100,7 @@ Task<Status> Schedule::status() {
   milliseconds age = std::chrono::abs(milliseconds(wall_now() - ledger.since_ms));
   if (auto last = parse_name(ledger.last)) {
     age = age_of(*last);
+    CO_TRY_LET(status.has_yielded, co_await objects::has_yielded(workspace_.node().metadata, last->id));
     status.last = {*std::move(last), ledger.last_bytes};
   }
   status.age = std::chrono::duration_cast<std::chrono::seconds>(age);
@@ -124,6 +126,9 @@ Task<jobs::Outcome> Schedule::step(jobs::Run& run) {
   Pass pass{run, nullptr, stored, current_ledger(stored)};
   Ledger& ledger = pass.ledger;
   CO_TRY(co_await save(pass));
+  if (const Result<> marked = co_await mark_released(ledger); !marked) {
+    log::warn("cannot mark the newest backup as released: {}", reason_of(marked.error()));
+  }
   const auto now = system_clock_source().steady_now();
   if (!has_work(ledger) && now < look_at_) co_return nothing_due();
   look_at_ = now + kLookPeriod;
@@ -165,7 +170,8 @@ Task<jobs::Outcome> Schedule::work(Pass& pass) {
 // a rollback. Both stores then leave the series, so that neither deletes what the other may need.
 Task<std::vector<StoredBackup>> Schedule::survey(Pass& pass) {
   Ledger& ledger = pass.ledger;
-  CO_TRY_LET(const std::vector<StoredFile> files, co_await pass.store->list());
+  CO_TRY_LET(pass.files, co_await pass.store->list());
+  const std::vector<StoredFile>& files = pass.files;
   std::vector<StoredBackup> backups = backups_in(files, workspace_.cluster());
   const std::string marker = closed_marker(workspace_.cluster(), ledger.series);
   const bool is_closed = std::ranges::count(files, marker, &StoredFile::name) != 0;
@@ -187,11 +193,19 @@ Task<> Schedule::upload(Pass& pass, std::uint64_t number) {
   const Name name{workspace_.cluster(), number, to_whole_seconds(wall_now()), pass.ledger.series, random_tag()};
   own_id_ = name.id;
   own_began_ = system_clock_source().steady_now();
-  CO_TRY_LET(const File snapshot, co_await workspace_.snapshot());
+  metadata::Client& metadata = workspace_.node().metadata;
+  CO_TRY(co_await end_other_holds(pass.ledger));
+  CO_TRY_LET(const std::uint32_t level, co_await metadata.read(metadata::GetFeatureLevel{}));
+  // A hold lapses, so that deleted data does not stay for ever once the schedule is removed.
+  const milliseconds lifetime = std::max<milliseconds>(kHoldMin, 2 * interval_);
+  if (level >= kLevelOfHolds) CO_TRY(co_await objects::open_hold(metadata, name.id, wall_now() + lifetime.count()));
+  const Result<File> snapshot = co_await workspace_.snapshot();
+  CO_TRY(co_await (snapshot ? objects::close_hold(metadata, name.id) : end_other_holds(pass.ledger)));
+  CO_TRY(snapshot);
   pass.ledger.number = number;
   pass.ledger.pending = name.text();
   CO_TRY(co_await save(pass));
-  co_return co_await pass.store->upload(name.text(), snapshot);
+  co_return co_await pass.store->upload(name.text(), *snapshot);
 }
 
 // Also completes the attempt of an earlier leader or process. After a failure that is not damage, the backup stays
@@ -218,7 +232,33 @@ Task<> Schedule::finish_pending(Pass& pass, bool is_uploaded) {
     ledger.abandoned.push_back(id);
   }
   CO_TRY(co_await save(pass));
+  CO_TRY(co_await end_other_holds(ledger));
   if (!bytes) co_return bytes.error();
+  co_return Unit{};
+}
+
+// Without a last backup, as after a restore or a change of the target, an earlier one may still be the newest.
+Task<> Schedule::end_other_holds(const Ledger& ledger) {
+  metadata::Client& metadata = workspace_.node().metadata;
+  std::vector<std::string> kept;
+  if (const auto last = parse_name(ledger.last)) {
+    kept.push_back(last->id);
+  } else {
+    CO_TRY_LET(const objects::BackupHolds holds, co_await objects::read_active_holds(metadata, wall_now()));
+    if (!holds.empty()) kept.push_back(holds.front().backup);
+  }
+  co_return co_await objects::retain_holds(metadata, std::move(kept));
+}
+
+// `firn recover` may find no metadata, so it must learn this at the target.
+Task<> Schedule::mark_released(const Ledger& ledger) {
+  const auto last = parse_name(ledger.last);
+  if (!last || last->id == released_id_) co_return Unit{};
+  CO_TRY_LET(const bool has_yielded, co_await objects::has_yielded(workspace_.node().metadata, last->id));
+  if (!has_yielded) co_return Unit{};
+  const std::shared_ptr<Store> store = workspace_.open(target_);
+  CO_TRY(co_await store->touch(released_marker(*last)));
+  released_id_ = last->id;
   co_return Unit{};
 }
 
@@ -238,6 +278,8 @@ Task<> Schedule::prune(Pass& pass) {
     if (pass.run.stopping()) co_return Errc::cancelled;
     CO_TRY(FIRN_INVARIANT(name->text() != ledger.last && is_own(ledger, *name)));
     CO_TRY(co_await pass.store->remove(name->text()));
+    const std::string marker = released_marker(*name);
+    if (std::ranges::count(pass.files, marker, &StoredFile::name) != 0) CO_TRY(co_await pass.store->remove(marker));
     std::erase(ledger.verified, name->id);
   }
   co_return Unit{};

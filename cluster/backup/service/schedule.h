@@ -32,6 +32,7 @@ class Schedule {
     std::shared_ptr<Store> store;
     std::string stored;  ///< The entry as it was last read or written.
     Ledger ledger;
+    std::vector<StoredFile> files = {};  ///< At the target, as of the last survey.
   };
 
   Task<std::string> read_entry();
@@ -47,6 +48,8 @@ class Schedule {
   Task<> upload(Pass& pass, std::uint64_t number);
   Task<> finish_pending(Pass& pass, bool is_uploaded);
   Task<> prune(Pass& pass);
+  Task<> end_other_holds(const Ledger& ledger);
+  Task<> mark_released(const Ledger& ledger);
 
   Workspace& workspace_;
   const Location target_;
@@ -58,6 +61,7 @@ class Schedule {
   // The latest backup that this process began. Its age does not depend on the wall clock.
   std::string own_id_;
   std::chrono::steady_clock::time_point own_began_;
+  std::string released_id_;                        ///< The latest backup that this process has marked as released.
   std::chrono::steady_clock::time_point look_at_;  ///< When to check that the last backup still exists.
 };
 

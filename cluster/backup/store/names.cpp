@@ -36,6 +36,10 @@ std::string Name::text() const {
                      kNameSuffix);
 }
 
+std::string released_marker(const Name& backup) {
+  return fmt::format("{}{}-{}.released", kNamePrefix, to_string(backup.cluster), backup.id);
+}
+
 std::optional<Name> parse_name(std::string_view text) {
   if (!text.starts_with(kNamePrefix)) return std::nullopt;
   std::string_view rest = text.substr(kNamePrefix.size());

@@ -156,8 +156,7 @@ Task<> DriveChanges::add(std::filesystem::path directory, bool for_metadata) {
   if (!is_empty(found.back())) co_return denial(directory.string() + " is not an empty directory");
   for_metadata |= found.back().for_metadata;
   if (for_metadata && node_.metadata.applied_feature_level() < metadata::kLevelOfMetadataDrives) {
-    co_return client_error(Errc::feature_level_required,
-                           "A metadata drive needs feature level 5. Upgrade all nodes, then run `firn raise-level`.");
+    co_return client_error(Errc::feature_level_required, metadata::kMetadataDrivesNeedLevel);
   }
   busy_ = true;
   auto added = co_await open_added(std::move(directory), for_metadata);

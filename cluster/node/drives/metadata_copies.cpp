@@ -14,7 +14,7 @@
 namespace firn::server {
 namespace {
 
-constexpr std::size_t kCopiesPerNode = kNodeLosses + 1;
+using metadata::kCopiesPerNode;
 constexpr std::chrono::seconds kPromotionTick{1};
 /// Between attempts after a drive's identity could not be written.
 constexpr std::chrono::minutes kPromotionRetry{1};

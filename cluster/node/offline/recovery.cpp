@@ -27,8 +27,10 @@ constexpr std::size_t kRecoveryMarkBytesMax = 64 << 10;
 /// The mark's drive may be missing at the next start, and return when the plan is long out of date.
 constexpr std::chrono::milliseconds kAcceptedPlanLifetime = std::chrono::hours(1);
 
+std::string aside_name(const std::string& plan) { return std::string(kAsidePrefix) + plan; }
+
 std::filesystem::path aside_of(const std::filesystem::path& drive, const RecoveryMark& mark) {
-  return drive / (std::string(kAsidePrefix) + mark.plan);
+  return drive / aside_name(mark.plan);
 }
 
 Result<> rename_synced(const std::filesystem::path& from, const std::filesystem::path& to) {
@@ -83,6 +85,11 @@ Result<> RecoveryFiles::accept(RecoveryMark mark) const {
     }
     if (mark.backup.empty()) return denial("No drive of this node has the backup. Run `firn recover` on this node.");
   }
+  if (mark.role == RecoveryMark::Role::undo) {
+    const auto last = read_mark();
+    if (!last || !last->can_undo()) return denial("This node has no metadata that a restore has set aside.");
+    mark.undone_plan = last->plan;
+  }
   if (const auto stored = find_mark()) return replace_file(stored->file, encode(mark));
   TRY_LET(const std::filesystem::path drive, roomiest_drive());
   return replace_file(drive / kRecoveryMarkFile, encode(mark));
@@ -108,6 +115,33 @@ Result<> RecoveryFiles::remove_partial_metadata() const {
   return RestoreMark(drives_).remove();
 }
 
+/// Leaves out the drives that have no `from`, or that have `to` already.
+Result<> RecoveryFiles::rename_on_drives(const std::string& from, const std::string& to) const {
+  for (const auto& drive : drives_) {
+    if (is_present(drive / from) && !is_present(drive / to)) TRY(rename_synced(drive / from, drive / to));
+  }
+  return {};
+}
+
+// The drives have seen newer epochs and leases since, so the former metadata returns as a recovery of its own.
+Result<> RecoveryFiles::undo(StoredMark& stored, const RestoredNode& node) const {
+  const std::string former = aside_name(stored.mark.undone_plan);
+  TRY(rename_on_drives(former, "meta"));
+  if (node.node.value != 0) {
+    TRY(force_membership(drives_, true));
+    return {};
+  }
+  TRY_LET(const std::filesystem::path drive, roomiest_drive());
+  const auto staged = drive / (std::string(kStagedBackupPrefix) + stored.mark.plan);
+  TRY(remove_entries(kStagedBackupPrefix));
+  TRY(back_up_stopped(drives_, staged));
+  TRY(rename_on_drives("meta", former));
+  stored.mark.role = RecoveryMark::Role::restore;
+  stored.mark.backup = staged.string();
+  TRY(enter(stored, MarkPhase::set_aside));
+  return apply(stored, node);
+}
+
 Result<> RecoveryFiles::apply(StoredMark& stored, const RestoredNode& node) const {
   if (stored.mark.phase == MarkPhase::accepted) {
     const std::chrono::milliseconds age(system_clock_source().now_unix_ms() - stored.mark.accepted_ms);
@@ -120,6 +154,7 @@ Result<> RecoveryFiles::apply(StoredMark& stored, const RestoredNode& node) cons
   }
   if (stored.mark.phase == MarkPhase::begun) TRY(set_metadata_aside(stored));
   if (stored.mark.role == RecoveryMark::Role::rejoin) return {};
+  if (stored.mark.role == RecoveryMark::Role::undo) return undo(stored, node);
   TRY(remove_partial_metadata());
   TRY(restore_metadata(drives_, stored.mark.backup, node));
   return {};
@@ -127,12 +162,13 @@ Result<> RecoveryFiles::apply(StoredMark& stored, const RestoredNode& node) cons
 
 Result<> RecoveryFiles::revert(StoredMark& stored) const {
   if (stored.mark.phase == MarkPhase::accepted) return enter(stored, MarkPhase::failed);
-  if (stored.mark.phase == MarkPhase::set_aside) TRY(remove_partial_metadata());
-  TRY(enter(stored, MarkPhase::reverting));
-  for (const auto& drive : drives_) {
-    const auto aside = aside_of(drive, stored.mark);
-    if (is_present(aside) && !is_present(drive / "meta")) TRY(rename_synced(aside, drive / "meta"));
+  if (stored.mark.phase == MarkPhase::set_aside) {
+    if (stored.mark.role == RecoveryMark::Role::undo)
+      TRY(rename_on_drives("meta", aside_name(stored.mark.undone_plan)));
+    TRY(remove_partial_metadata());
   }
+  TRY(enter(stored, MarkPhase::reverting));
+  TRY(rename_on_drives(aside_name(stored.mark.plan), "meta"));
   return enter(stored, MarkPhase::failed);
 }
 

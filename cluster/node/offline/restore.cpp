@@ -8,6 +8,7 @@
 #include "firn/base/refusal.h"
 #include "firn/base/running.h"
 #include "firn/base/runtime.h"
+#include "firn/base/try.h"
 #include "firn/base/wait_on.h"
 #include "firn/cluster/membership/forming.h"
 #include "firn/config/config.h"
@@ -154,6 +155,17 @@ Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& driv
   if (!done) return std::move(done).error();
   restored->node = node;
   return restored;
+}
+
+Result<> back_up_stopped(const std::vector<std::filesystem::path>& drives, const std::filesystem::path& backup) {
+  Runtime runtime(1);
+  TRY_LET(const auto disk, volume::make_disk(runtime, {.backend = volume::IoBackend::threads}));
+  const Running running(runtime);
+  TRY_LET(const DrivePlan plan, plan_drives(wait_on(runtime.io(0), look_at_drives(runtime, *disk, drives)), {}));
+  TRY_LET(const auto node, metadata::Node::open(runtime, machine_metadata(plan), {}));
+  const Result<> written = wait_on(runtime.io(0), node->backup(backup));
+  node->stop();
+  return written;
 }
 
 Result<std::optional<Uuid>> cluster_of_drives(const std::vector<std::filesystem::path>& drives) {

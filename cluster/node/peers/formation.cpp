@@ -50,7 +50,7 @@ Task<DrivePlan> Formation::form(const std::vector<FoundDirectory>& found, std::f
   if (survey.begun) {
     CO_TRY_LET(own, own_drives(found));
   } else {
-    CO_TRY(check_metadata_drives(found, kNodeLosses + 1));
+    CO_TRY(check_metadata_drives(found, metadata::kCopiesPerNode));
     const Newcomer self{.node = options_.own(),
                         .nodes = options_.listed(),
                         .list_hash = heartbeats_.facts().list_hash,

@@ -46,6 +46,12 @@ Task<> check_usable(SchedulerContext& context, const QualifiedName& target, cons
   if (!policy.extra_location.empty() && target.name.name.empty()) {
     co_return client_error(Errc::invalid_argument, "Only a single table can have an extra location.");
   }
+  constexpr std::uint32_t kLevelOfLongTermPoints = 5;  // An earlier release would expire their snapshots.
+  if ((policy.daily_points || policy.monthly_points) &&
+      context.metadata.applied_feature_level() < kLevelOfLongTermPoints) {
+    co_return client_error(Errc::feature_level_required,
+                           "Daily and monthly points need feature level 5. Run `firn raise-level`.");
+  }
   const bool follows_advice = policy.cluster_by == kAdvisedColumns;
   if (!has_cold_tier(policy) && !follows_advice) co_return Unit{};
   CO_TRY_LET(const TableScope scope, co_await find_scope(context, target.scope));
@@ -249,6 +255,12 @@ Task<json::object> TableCommands::policy(std::string target, Settings changes, M
   const auto warning = co_await warn_of_kept_versions(context_, target, parsed, levels.effective());
   if (warning && !warning->empty()) result["warnings"].emplace_array().emplace_back(*warning);
   co_return result;
+}
+
+Result<std::string> TableCommands::restorable_policy(std::string_view stored) {
+  TRY_LET(Policy policy, decode_policy(stored));
+  TRY(change_policy(policy, "cold_tier", "default"));
+  return policy == Policy() ? std::string() : metadata::encode_value(policy);
 }
 
 Task<json::object> TableCommands::set_guard(std::string table, bool on) {

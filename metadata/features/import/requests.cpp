@@ -118,23 +118,27 @@ Result<> release_null_version(Context& context, BucketId bucket, std::string_vie
 Result<NewestVersion> import_version(Context& context, const ImportVersion& command) {
   TRY_LET(VersionWriter writer, open_fenced(context, command.bucket, command.fence));
   TRY(check_lock(writer, command.attributes));
-  if (!writer.is_versioned() && (command.source.delete_marker || !command.source.is_null())) {
+  if (!command.is_restore && !writer.is_versioned() && (command.source.delete_marker || !command.source.is_null())) {
     return client_error(Errc::invalid_request, "the bucket at Firn has no versioning");
   }
   TRY_LET(std::optional<KeyedVersion> newest, load_version(context.state, command.bucket, command.key, std::nullopt));
   if (order_of(newest) != command.newest) return error(Errc::precondition_failed, "the key has changed at Firn");
   std::optional<Object> current;
-  if (newest) {
+  if (newest && !command.is_restore) {
     TRY_LET(const auto receipt, receipt_of(context.state, command.bucket, *newest));
     if (!receipt) return changed_by_client();
     if (command.source.is_null()) TRY(release_null_version(context, command.bucket, command.key));
-    if (!newest->object.delete_marker) current = std::move(newest->object);
   }
+  if (newest && !newest->object.delete_marker) current = std::move(newest->object);
   TRY_LET(Object version, make_version(context, command));
   Change change{.kind = version.delete_marker ? Change::Kind::marker_added : Change::Kind::put,
                 .cause = import_cause()};
-  TRY(writer.add_imported(command.key, version, std::move(current), command.source.is_null(), std::move(change)));
-  store_receipt_of(context, command.bucket, command.key, version, command.source);
+  if (command.is_restore) {
+    TRY(writer.add(command.key, version, std::move(current), std::move(change)));
+  } else {
+    TRY(writer.add_imported(command.key, version, std::move(current), command.source.is_null(), std::move(change)));
+    store_receipt_of(context, command.bucket, command.key, version, command.source);
+  }
   if (command.upload) {
     TRY_LET(const Upload upload, load_upload(context, command.bucket, command.key, *command.upload));
     TRY(drop_upload(context, command.bucket, upload, kUploadRowsMax));

@@ -2,20 +2,20 @@
 firn_library(push
   SOURCES
     batch.cpp
-    batch.h
     destination.cpp
-    destination.h
     pusher.cpp
     replica.cpp
-    replica.h
     round.cpp
     round.h
     targets.cpp
     upload.cpp
-    upload.h
   HEADERS
+    include/firn/push/batch.h
+    include/firn/push/destination.h
     include/firn/push/pusher.h
+    include/firn/push/replica.h
     include/firn/push/targets.h
+    include/firn/push/upload.h
   DEPS base hash changelog jobs metadata_client objects outbound push_rules
   LINKS pugixml::pugixml
   PUBLIC_LINKS Boost::json

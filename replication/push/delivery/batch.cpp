@@ -1,4 +1,4 @@
-#include "batch.h"
+#include "firn/push/batch.h"
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
@@ -47,6 +47,11 @@ Result<> check_delivery_order(std::span<const Item> items, const Item& item) {
     TRY(FIRN_INVARIANT((item.order == Order::none || both_delete) && earlier.delivery.key != item.delivery.key));
   }
   return Unit{};
+}
+
+Task<> deliver_item(const Link& link, Item& item) {
+  CO_TRY_LET(item.replica, co_await deliver(link, item.delivery));
+  co_return Unit{};
 }
 
 }  // namespace
@@ -142,7 +147,7 @@ asio::awaitable<void> Batch::run_item(Item& item, Budget::Share share) {
   const Budget::Share of_target = co_await link_.destination.window().acquire(cost_of(link_, item));
   Result<> done = check_delivery_order(items_, item);
   if (done && link_.stopping()) done = error(Errc::cancelled);
-  if (done) done = co_await without_exceptions(deliver(link_, item.delivery));
+  if (done) done = co_await without_exceptions(deliver_item(link_, item));
   if (done) {
     item.state = State::delivered;
   } else if (is_rejection(done.error().code)) {

@@ -1,4 +1,4 @@
-#include "destination.h"
+#include "firn/push/destination.h"
 
 #include <fmt/format.h>
 
@@ -97,7 +97,7 @@ Task<std::optional<Response>> Destination::head(std::string key, std::string ver
   co_return std::optional<Response>(std::move(response));
 }
 
-Task<> Destination::check(std::string source_identity) {
+Task<> Destination::check_versioning() {
   Call call{"GET"};
   call.query.emplace_back("versioning", "");
   CO_TRY_LET(const Response response, co_await send(std::move(call)));
@@ -105,6 +105,11 @@ Task<> Destination::check(std::string source_identity) {
   if (std::ranges::count(texts_at(response.body, {"VersioningConfiguration", "Status"}), "Enabled") == 0) {
     co_return unsuitable("Destination bucket must have versioning enabled.");
   }
+  co_return Unit{};
+}
+
+Task<> Destination::check(std::string source_identity) {
+  CO_TRY(co_await check_versioning());
   co_return co_await check_onward(std::move(source_identity));
 }
 

@@ -13,9 +13,6 @@
 namespace firn::push {
 namespace {
 
-/// A store may need a while to complete a large upload.
-constexpr std::chrono::seconds kStallTimeout{60};
-
 Counter& counter(const std::string& name, const std::string& help, const std::string& target) {
   return metrics().counter("firn_bucket_replication_" + name, help, MetricLabels(1, {"target", target}));
 }

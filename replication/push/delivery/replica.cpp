@@ -1,4 +1,4 @@
-#include "replica.h"
+#include "firn/push/replica.h"
 
 #include <fmt/format.h>
 
@@ -26,8 +26,7 @@ using outbound::Response;
 using Found = std::optional<Response>;
 
 constexpr std::string_view kMetadataPrefix = "x-amz-meta-";
-/// The user metadata that ties a replica to its source, because the target assigns its own version ids.
-constexpr std::string_view kSourceName = "firn-source-version";
+constexpr std::string_view kSourceName = outbound::kSourceVersionName;
 /// S3's limit.
 constexpr std::size_t kUserMetadataBytesMax = 2048;
 /// From this size a HEAD request costs little beside the upload that it may save.
@@ -219,28 +218,33 @@ Task<> add_delete_marker(const Link& link, const Delivery& delivery) {
 
 }  // namespace
 
-Task<> deliver(const Link& link, const Delivery& delivery) {
+Task<Replica> deliver(const Link& link, const Delivery& delivery) {
   const Object& version = delivery.version;
-  if (version.delete_marker) co_return co_await add_delete_marker(link, delivery);
+  if (version.delete_marker) {
+    CO_TRY(co_await add_delete_marker(link, delivery));
+    co_return Replica();
+  }
   // Without a mark, an earlier version with the same bytes would pass for this one.
   const bool compare = (delivery.compare_first || delivery.attributes_only || version.size_bytes >= kCompareBytesMin) &&
-                       !source_mark(version).empty();
+                       !delivery.distrusts_target && !source_mark(version).empty();
   Found replica;
   if (compare) {
     CO_TRY_LET(replica, co_await find_current_replica(link, delivery));
   }
   if (!replica && delivery.attributes_only) {
     CO_TRY_LET(replica, co_await search_versions(link, delivery));
-    if (!replica && !delivery.send_if_missing) co_return Unit{};
+    if (!replica && !delivery.send_if_missing) co_return Replica();
   }
-  if (replica && !delivery.attributes_only && version.changed == 0) co_return Unit{};
-  if (replica) co_return co_await update_attributes(link, delivery, *replica);
+  if (replica) {
+    if (delivery.attributes_only || version.changed != 0) CO_TRY(co_await update_attributes(link, delivery, *replica));
+    co_return replica_of(*replica);
+  }
   Fields headers = headers_of(delivery);
   const bool target_encrypts = std::ranges::any_of(headers, [](const auto& each) { return each.first == kEncryption; });
   CO_TRY(FIRN_INVARIANT(target_encrypts || !version.attributes.encryption.is_on()));
-  CO_TRY(co_await upload_version(link, delivery.key, version, std::move(headers)));
+  CO_TRY_LET(Replica sent, co_await upload_version(link, delivery.key, version, std::move(headers)));
   link.sent_versions.add();
-  co_return Unit{};
+  co_return sent;
 }
 
 }  // namespace firn::push

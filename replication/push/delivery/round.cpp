@@ -7,12 +7,12 @@
 #include <utility>
 #include <vector>
 
-#include "batch.h"
 #include "firn/base/invariant.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
 #include "firn/metadata/checked_change.h"
 #include "firn/metadata/entry_value.h"
+#include "firn/push/batch.h"
 #include "firn/push/stream.h"
 
 namespace firn::push {

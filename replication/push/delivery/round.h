@@ -6,7 +6,7 @@
 #include <string>
 
 #include "firn/metadata/entries.h"
-#include "upload.h"
+#include "firn/push/upload.h"
 
 namespace firn::push {
 

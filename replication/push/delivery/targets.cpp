@@ -10,13 +10,13 @@
 #include <string_view>
 #include <utility>
 
-#include "destination.h"
 #include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/outbound/url.h"
+#include "firn/push/destination.h"
 
 namespace firn::push {
 namespace {
@@ -27,8 +27,6 @@ using outbound::Response;
 constexpr std::size_t kNameBytesMax = 63;
 constexpr std::size_t kPemBytesMax = 64 << 10;
 constexpr std::uint64_t kBandwidthMin = 16 << 10;
-/// Well below the timeout of the administration client.
-constexpr std::chrono::seconds kProbeTimeout{10};
 
 Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 Error rejected(std::string message) { return client_error(Errc::invalid_request, std::move(message)); }
@@ -37,26 +35,6 @@ bool is_name(std::string_view text, std::string_view punctuation) {
   const std::string letters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789" + std::string(punctuation);
   return !text.empty() && text.size() <= kNameBytesMax && text.find_first_not_of(letters) == std::string_view::npos;
-}
-
-Result<> normalize(const std::string& name, Target& target) {
-  if (!is_name(name, "_-")) return invalid("a target's name has 1 to 63 letters, digits, hyphens and underscores");
-  TRY_LET(const outbound::Url url, outbound::parse_url(target.url));
-  if (url.path != "/") return invalid("the URL must have no path; name the bucket with --bucket");
-  target.url = url.origin.text();
-  if (target.region.empty()) target.region = "us-east-1";
-  if (target.bucket.size() < 3 || !is_name(target.bucket, "._-")) {
-    return invalid("a bucket's name has 3 to 63 letters, digits, dots, hyphens and underscores");
-  }
-  if (!is_name(target.region, "._-"))
-    return invalid("a region has up to 63 letters, digits, dots, hyphens and underscores");
-  TRY(outbound::check_s3_access(url.origin, target.access_key, target.secret_key, target.options));
-  if (!url.origin.tls && !target.ca_pem.empty()) return invalid("a CA file needs an https URL");
-  if (target.ca_pem.size() > kPemBytesMax) return invalid("the CA file is larger than 64 KiB");
-  if (target.bytes_per_second != 0 && target.bytes_per_second < kBandwidthMin) {
-    return invalid("the bandwidth must be at least 16 KiB a second");
-  }
-  return Unit{};
 }
 
 class ProbeBody final : public outbound::BodyProducer {
@@ -84,28 +62,6 @@ Task<bool> is_local(metadata::Client& metadata, const std::string& bucket_name, 
   const auto found = co_await metadata.find_object(bucket->id, key, false);
   if (!found && found.code() != Errc::no_such_key) co_return found.error();
   co_return found.has_value();
-}
-
-Task<Targets::Added> probe(metadata::Client& metadata, Target target) {
-  const auto executor = co_await boost::asio::this_coro::executor;
-  Destination destination(executor, target, kProbeTimeout);
-  const std::string none, key = ".firn-probe-" + to_string(random_uuid());
-  CO_TRY(co_await destination.check(none));
-  Result<Response> written = co_await write_probe(destination, key, none);
-  const bool verifies = !written;
-  if (written.code() == Errc::invalid_request) written = co_await write_probe(destination, key, key);
-  if (!written) co_return written.error();
-  const Result<bool> local = co_await is_local(metadata, target.bucket, key);
-  const auto head = co_await destination.head(key, none);
-  const std::string version_id(written->header("x-amz-version-id"));
-  const Result<> removed = co_await destination.s3().remove(key, version_id);
-  if (!verifies) co_return rejected("The store accepts an upload with a wrong Content-MD5.");
-  if (!head) co_return head.error();
-  if (!*head) co_return rejected("The store does not find an object that it has just stored.");
-  Targets::Added added{std::move(target)};
-  CO_TRY_LET(added.target.local, local);
-  if (!removed) added.warning = fmt::format("the probe object {} was not deleted: {}", key, removed.error().detail);
-  co_return added;
 }
 
 struct NamedStream {
@@ -145,8 +101,50 @@ Task<BucketStatus> bucket_status(metadata::Client& metadata, const NamedStream& 
 
 }  // namespace
 
+Result<> Targets::normalize(Target& target) {
+  TRY_LET(const outbound::Url url, outbound::parse_url(target.url));
+  if (url.path != "/") return invalid("the URL must have no path; name the bucket with --bucket");
+  target.url = url.origin.text();
+  if (target.region.empty()) target.region = "us-east-1";
+  if (target.bucket.size() < 3 || !is_name(target.bucket, "._-")) {
+    return invalid("a bucket's name has 3 to 63 letters, digits, dots, hyphens and underscores");
+  }
+  if (!is_name(target.region, "._-"))
+    return invalid("a region has up to 63 letters, digits, dots, hyphens and underscores");
+  TRY(outbound::check_s3_access(url.origin, target.access_key, target.secret_key, target.options));
+  if (!url.origin.tls && !target.ca_pem.empty()) return invalid("a CA file needs an https URL");
+  if (target.ca_pem.size() > kPemBytesMax) return invalid("the CA file is larger than 64 KiB");
+  if (target.bytes_per_second != 0 && target.bytes_per_second < kBandwidthMin) {
+    return invalid("the bandwidth must be at least 16 KiB a second");
+  }
+  return Unit{};
+}
+
+Task<Targets::Added> Targets::probe(Target target) {
+  const auto executor = co_await boost::asio::this_coro::executor;
+  Destination destination(executor, target, kProbeTimeout);
+  const std::string none, key = std::string(kProbePrefix) + to_string(random_uuid());
+  CO_TRY(co_await destination.check(none));
+  Result<Response> written = co_await write_probe(destination, key, none);
+  const bool verifies = !written;
+  if (written.code() == Errc::invalid_request) written = co_await write_probe(destination, key, key);
+  if (!written) co_return written.error();
+  const Result<bool> local = co_await is_local(metadata_, target.bucket, key);
+  const auto head = co_await destination.head(key, none);
+  const std::string version_id(written->header("x-amz-version-id"));
+  const Result<> removed = co_await destination.s3().remove(key, version_id);
+  if (!verifies) co_return rejected("The store accepts an upload with a wrong Content-MD5.");
+  if (!head) co_return head.error();
+  if (!*head) co_return rejected("The store does not find an object that it has just stored.");
+  Targets::Added added{std::move(target)};
+  CO_TRY_LET(added.target.local, local);
+  if (!removed) added.warning = fmt::format("the probe object {} was not deleted: {}", key, removed.error().detail);
+  co_return added;
+}
+
 Task<Targets::Added> Targets::add(std::string name, Target target, bool replace) {
-  CO_TRY(normalize(name, target));
+  if (!is_name(name, "_-")) co_return invalid("a target's name has 1 to 63 letters, digits, hyphens and underscores");
+  CO_TRY(normalize(target));
   const metadata::GetFeatureLevel query;
   CO_TRY_LET(const std::uint32_t level, co_await metadata_.read(query));
   if (level < 2) co_return Errc::feature_level_required;
@@ -157,7 +155,7 @@ Task<Targets::Added> Targets::add(std::string name, Target target, bool replace)
       co_return rejected("the bucket of a target cannot change, because it is part of the ARN");
     }
   }
-  const Result<Added> added = co_await probe(metadata_, std::move(target));
+  const Result<Added> added = co_await probe(std::move(target));
   if (!added) co_return rejected("the target failed the check: " + added.error().detail);
   CO_TRY(co_await kTargetRegistry.write(metadata_, entry, metadata::encode_value(added->target)));
   log::info("stored replication target {}", name);

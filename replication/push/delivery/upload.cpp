@@ -1,4 +1,4 @@
-#include "upload.h"
+#include "firn/push/upload.h"
 
 #include <fmt/format.h>
 
@@ -15,6 +15,7 @@
 #include "firn/base/retry.h"
 #include "firn/base/transfer_window.h"
 #include "firn/metadata/changes.h"
+#include "firn/metadata/checksum.h"
 
 namespace firn::push {
 namespace {
@@ -32,6 +33,11 @@ constexpr std::uint64_t kPartBytes = 32 << 20;
 constexpr std::uint64_t kPartBytesMin = 5 << 20, kPartBytesMax = 5ULL << 30, kPartsMax = 10'000;
 constexpr int kPartAttemptsMax = 3;
 constexpr Backoff kPartBackoff{std::chrono::milliseconds(500), std::chrono::milliseconds(4'000)};
+
+std::string without_quotes(std::string etag) {
+  std::erase(etag, '"');
+  return etag;
+}
 
 /// Reads a range in windows. No local reader stays open while the target is slow, because readers share a memory
 /// budget with the clients' requests.
@@ -54,8 +60,8 @@ class RangeBody final : public outbound::BodyProducer {
   }
 
   /// Reads the whole range, in place of `next`.
-  Task<std::string> compute_md5() {
-    Hasher hasher(HashAlgorithm::md5);
+  Task<std::string> compute(metadata::ChecksumAlgorithm algorithm) {
+    metadata::RunningChecksum hasher(algorithm);
     while (read_bytes_ < range_.length) {
       CO_TRY_LET(const ByteView bytes, co_await next_window());
       std::function<Result<>()> hash = [&hasher, bytes] {
@@ -107,7 +113,7 @@ class RangeBody final : public outbound::BodyProducer {
 
 Task<std::string> md5_of(const Link& link, const FoundObject& found, ByteRange range) {
   RangeBody body(link, found, range);
-  co_return co_await body.compute_md5();
+  co_return co_await body.compute(metadata::ChecksumAlgorithm::md5);
 }
 
 Task<Response> put_range(const Link& link, const FoundObject& found, ByteRange range, Call call, std::string md5) {
@@ -117,16 +123,14 @@ Task<Response> put_range(const Link& link, const FoundObject& found, ByteRange r
 }
 
 /// The ETag is usually the MD5, which saves a pass over the bytes. That of an imported or stitched object may not be.
-Task<> put_whole(const Link& link, const FoundObject& found, Call call) {
+Task<Response> put_whole(const Link& link, const FoundObject& found, Call call) {
   const ByteRange all{0, found.object.size_bytes};
   if (std::string etag; found.object.etag.size() == 32 && from_hex(found.object.etag, etag)) {
     const Result<Response> sent = co_await put_range(link, found, all, call, etag);
-    if (sent) co_return Unit{};
-    if (sent.error().detail.find("BadDigest") == std::string::npos) co_return sent.error();
+    if (sent || sent.error().detail.find("BadDigest") == std::string::npos) co_return sent;
   }
   CO_TRY_LET(const std::string md5, co_await md5_of(link, found, all));
-  CO_TRY(co_await put_range(link, found, all, call, md5));
-  co_return Unit{};
+  co_return co_await put_range(link, found, all, call, md5);
 }
 
 /// With the source's parts, the replica gets the same ETag.
@@ -158,7 +162,7 @@ class MultipartUpload {
   MultipartUpload(const Link& link, const FoundObject& found, const std::string& key)
       : link_(link), found_(found), key_(key), parts_(parts_of(found.object)), etags_(parts_.size()) {}
 
-  Task<> run(Fields headers) {
+  Task<Replica> run(Fields headers) {
     co_await abort_earlier();
     Call create = call("POST", "uploads", "");
     create.headers = std::move(headers);
@@ -171,8 +175,9 @@ class MultipartUpload {
     const std::function<Task<>(std::size_t)> send = [this](std::size_t i) { return send_part(i); };
     Result<> result = co_await run_in_window(streams, parts_.size(), 1, send);
     if (result) result = co_await complete();
-    if (!result) co_await abort(id_);
-    co_return result;
+    if (result) co_return replica_;
+    co_await abort(id_);
+    co_return result.error();
   }
 
  private:
@@ -227,6 +232,10 @@ class MultipartUpload {
     request.body += "</CompleteMultipartUpload>";
     CO_TRY_LET(const Response response, co_await link_.destination.send(std::move(request)));
     // S3 can report a failure after the status 200.
+    replica_ = replica_of(response);
+    for (const std::string& etag : texts_at(response.body, {"CompleteMultipartUploadResult", "ETag"})) {
+      replica_.etag = without_quotes(etag);
+    }
     if (!texts_at(response.body, {"CompleteMultipartUploadResult"}).empty()) co_return Unit{};
     co_return client_error(Errc::io_error, link_.destination.s3().rejection(response).message);
   }
@@ -237,6 +246,7 @@ class MultipartUpload {
   const std::vector<ByteRange> parts_;
   std::vector<std::string> etags_;
   std::string id_;
+  Replica replica_;
 };
 
 }  // namespace
@@ -245,7 +255,24 @@ bool is_sent_in_parts(const metadata::Object& version) {
   return version.size_bytes > kSinglePutBytesMax || can_keep_parts(version);
 }
 
-Task<> upload_version(const Link& link, const std::string& key, const metadata::Object& version, Fields headers) {
+Replica replica_of(const Response& response) {
+  return {std::string(response.header("x-amz-version-id")), without_quotes(std::string(response.header("etag")))};
+}
+
+Task<metadata::Checksum> whole_checksum(const Link& link, const metadata::Object& version) {
+  if (!version.checksum.value.empty() && version.checksum.type == metadata::ChecksumType::full_object) {
+    co_return version.checksum;
+  }
+  const metadata::FindHeldBytes query{link.bucket, version};
+  CO_TRY_LET(const FoundObject found, co_await link.store.metadata().read(query));
+  RangeBody body(link, found, {0, version.size_bytes});
+  metadata::Checksum checksum{.algorithm = metadata::ChecksumAlgorithm::crc64nvme};
+  CO_TRY_LET(checksum.value, co_await body.compute(checksum.algorithm));
+  co_return checksum;
+}
+
+Task<Replica> upload_version(const Link& link, const std::string& key, const metadata::Object& version,
+                             Fields headers) {
   const metadata::FindHeldBytes query{link.bucket, version};
   CO_TRY_LET(const FoundObject found, co_await link.store.metadata().read(query));
   if (is_sent_in_parts(version)) {
@@ -253,7 +280,8 @@ Task<> upload_version(const Link& link, const std::string& key, const metadata::
     co_return co_await upload.run(std::move(headers));
   }
   Call put{.method = "PUT", .key = key, .headers = std::move(headers)};
-  co_return co_await put_whole(link, found, std::move(put));
+  CO_TRY_LET(const Response response, co_await put_whole(link, found, std::move(put)));
+  co_return replica_of(response);
 }
 
 }  // namespace firn::push

@@ -80,7 +80,7 @@ Result<boost::json::object> request_drive_add(const Arguments& arguments, const 
     // An earlier release would ignore the parameter, and add a data drive.
     TRY_LET(const boost::json::object before, server.call("GET", "status", {}));
     if (number_in(object_at(before, "metadata"), "feature_level") < metadata::kLevelOfMetadataDrives) {
-      return denial("A metadata drive needs feature level 5. Upgrade all nodes, then run `firn raise-level`.");
+      return denial(metadata::kMetadataDrivesNeedLevel);
     }
     parameters.emplace_back("metadata", "1");
   }

@@ -38,6 +38,16 @@ std::string health_line(const boost::json::object& status) {
   return "health    " + (shown == 0 ? "no problems" : format_count(shown, "problem")) + "\n";
 }
 
+std::string notices_block(const boost::json::array& notices) {
+  std::string text;
+  for (const auto& each : notices) {
+    const auto& notice = each.as_object();
+    text += fmt::format("{:<10}{}\n{:10}{}\n{:10}{}\n\n", "NOTICE", text_at(notice, "code"), "",
+                        text_at(notice, "message"), "", text_at(notice, "remedy"));
+  }
+  return text;
+}
+
 std::string problems_block(const boost::json::array& problems) {
   std::string text;
   for (const auto& each : problems) {

@@ -1,14 +1,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/json/serialize.hpp>
-#include <chrono>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "command.h"
 #include "firn/base/try.h"
+#include "import_run.h"
 #include "json_fields.h"
 #include "peers.h"
 #include "progress.h"
@@ -21,13 +19,6 @@ namespace {
 
 using Kind = Option::Kind;
 using boost::json::object;
-using SteadyClock = std::chrono::steady_clock;
-
-constexpr std::chrono::milliseconds kImportPollMin{10};
-constexpr std::chrono::milliseconds kImportPollMax{500};
-constexpr std::chrono::seconds kImportProgressInterval{2};
-/// Longer lists are cut. --json has up to 1,000 entries.
-constexpr std::size_t kImportLinesMax = 100;
 
 constexpr Option kImportOptions[]{
     {"--url", Kind::text, "URL", "The S3 endpoint of the source."},
@@ -103,80 +94,17 @@ Activity import_activity(const object& status) {
   return {"Checking the buckets"};
 }
 
-Result<object> await_end(const AdminClient& server, object status, std::string on_interrupt) {
-  Progress progress(server.terminal(), "Importing", std::move(on_interrupt));
-  const std::string id = text_at(status, "id");
-  auto shown_at = SteadyClock::now();
-  for (auto pause = kImportPollMin; text_at(status, "state") == "running";
-       pause = std::min(pause + pause / 2, kImportPollMax)) {
-    if (SteadyClock::now() - shown_at >= kImportProgressInterval) {
-      progress.log(import_progress(status));
-      shown_at = SteadyClock::now();
-    }
-    std::this_thread::sleep_for(pause);
-    auto next = server.call("GET", "imports", {});
-    if (!next) return followed_by(next.error(), "Repeat the command to continue.");
-    status = *std::move(next);
-    progress.update(import_activity(status));
-    if (text_at(status, "id") == id) continue;
-    return client_error(Errc::io_error,
-                        "the server has restarted, or --endpoint leads to several nodes. Repeat the command with the "
-                        "address of one node to continue.");
-  }
-  return status;
-}
-
-/// An import runs on the node that started it.
-Result<object> show_or_cancel(const AdminClient& server, bool cancels) {
-  TRY_LET(object status, server.call(cancels ? "DELETE" : "GET", "imports", {}));
-  const std::string state = text_at(status, "state");
-  if (state == "running") return cancels ? await_end(server, std::move(status), "The import is stopping.") : status;
-  if (!cancels && state != "none") return status;
-  const object elsewhere = find_job_elsewhere(server, "imports", "none");
-  if (cancels && text_at(elsewhere, "state") == "running") {
-    return client_error(Errc::not_found, "no import is running on this node. " + describe_elsewhere(elsewhere));
-  }
-  if (state == "none" && !elsewhere.empty()) status["other_node"] = elsewhere;
-  return status;
-}
+constexpr ImportRun kImportRun{"imports",       "import",       "Importing", "firn import --cancel",
+                               import_activity, import_progress};
 
 Result<object> request_import(const Arguments& arguments, const Environment& environment) {
   const bool shows = arguments.flag("--status"), cancels = arguments.flag("--cancel");
   const bool starts = !arguments.text("--url").empty();
   if (int{shows} + int{cancels} + int{starts} != 1) return usage("give exactly one of --url, --status and --cancel");
   TRY_LET(const AdminClient endpoint, connect(arguments, environment));
-  // A repeated command must find its import, and not start a second one on another node.
-  TRY_LET(const AdminClient server, node_of_job(endpoint, "imports", starts ? JobUse::start : JobUse::follow));
-  if (!starts) return show_or_cancel(server, cancels);
+  if (!starts) return show_or_cancel_run(endpoint, kImportRun, cancels);
   TRY_LET(const object body, start_body(arguments, environment));
-  TRY_LET(object started, server.call("POST", "imports", {}, boost::json::serialize(body)));
-  TRY_LET(object status, await_end(server, std::move(started),
-                                   "The import continues on the server. To stop it, run: firn import --cancel"));
-  if (text_at(status, "state") == "finished") return status;
-  return client_error(Errc::io_error, text_at(status, "error"));
-}
-
-std::string findings(const object& result, const char* list, const char* title, std::uint64_t total) {
-  if (total == 0) return {};
-  std::string text = fmt::format("\n{}:\n", title);
-  const auto rows = array_at(result, list);
-  const std::size_t shown = std::min(rows.size(), kImportLinesMax);
-  for (std::size_t i = 0; i < shown; ++i) {
-    const object& row = rows[i].as_object();
-    const std::string id = text_at(row, "version_id");
-    text += fmt::format("  {}/{}{}: {}\n", text_at(row, "bucket"), text_at(row, "key"),
-                        id.empty() || id == "null" ? "" : " (version " + id + ")", text_at(row, "reason"));
-  }
-  if (total > shown) text += fmt::format("  and {} more (see --json and the server's log)\n", total - shown);
-  return text;
-}
-
-std::string notes(const object& result) {
-  std::string text;
-  for (const auto& each : array_at(result, "notes")) {
-    text += fmt::format("  {}: {}\n", text_at(each.as_object(), "bucket"), text_at(each.as_object(), "text"));
-  }
-  return text.empty() ? text : "\nNotes:\n" + text;
+  return start_and_follow_run(endpoint, kImportRun, "imports", body);
 }
 
 /// Rounded up, because an operator plans a downtime with it.
@@ -219,8 +147,7 @@ Report render_import(const object& result, const Arguments& arguments) {
     const std::uint64_t attempted = number_in(bucket, "copied_versions") + number_in(bucket, "failures");
     has_earlier = has_earlier || number_in(bucket, "listed_versions") > attempted;
   }
-  std::string text = table.text() + notes(result) + findings(result, "failures", "Failed", failures) +
-                     findings(result, "differences", "Differences", differences) + "\n";
+  std::string text = table.text() + format_findings(result, failures, differences) + "\n";
   if (state == "running") return {text + "The import from " + text_at(result, "url") + " is running.\n"};
   if (state != "finished") {
     return {text + "The import stopped: " + text_at(result, "error") + "\n",

@@ -22,6 +22,7 @@
 #include "recovery/steps.h"
 #include "remote_credentials.h"
 #include "request.h"
+#include "text.h"
 
 namespace firn::cli {
 
@@ -38,6 +39,7 @@ constexpr Option kRecoverOptions[]{
      .kind = Option::Kind::path,
      .placeholder = "FILE",
      .help = "Restore this backup, or the newest in a directory or s3://BUCKET/PREFIX, even if nodes have metadata."},
+    {.name = "--undo", .help = "Take back a restore that is not finished, and return to the metadata from before it."},
     {.name = "--finish", .help = "Recover the tiers, resume deletion, and remove the metadata that was set aside."},
     kStoreUrl,
     kStoreRegion,
@@ -99,12 +101,20 @@ class LocalRestore {
     TRY_LET(const std::optional<Uuid> cluster, server::cluster_of_drives(drives_));
     if (cluster != summary->map.cluster) return usage(chosen_.name + " is the backup of another store");
     const std::string coding = summary->map.sets.empty() ? "" : config::to_string(server::shape_of(summary->map));
-    return SurveyedBackup{chosen_.name, summary->log_entries, summary->time_ms, coding};
+    return SurveyedBackup{chosen_.name, summary->log_entries, summary->time_ms, coding, is_held(*summary)};
   }
 
   Result<> stage(const std::string& plan) const { return files().stage(chosen_.path, plan); }
 
  private:
+  /// A copy in another place may look like the newest backup, so only the schedule's own target counts.
+  bool is_held(const metadata::Node::BackupSummary& summary) {
+    const auto settings = backup_settings(access_flags(arguments_), environment_);
+    if (summary.feature_level < backup::kLevelOfHolds || !settings || settings->target.empty()) return false;
+    const auto target = find_location(settings->target, arguments_, environment_);
+    return target && source_.is_held(chosen_.name, *target, summary.map.cluster);
+  }
+
   const Arguments& arguments_;
   const Environment& environment_;
   std::vector<std::filesystem::path> drives_;
@@ -137,10 +147,12 @@ Result<> begin_plan(const AdminClient& server, const Survey& survey, const Recov
     if (!node.responds()) {
       return local.files().accept({.plan = id,
                                    .role = server::RecoveryMark::Role::restore,
-                                   .accepted_ms = system_clock_source().now_unix_ms()});
+                                   .accepted_ms = system_clock_source().now_unix_ms(),
+                                   .replaces_metadata = local.has_metadata()});
     }
   }
-  TRY(client_of(server, node).call("POST", "recovery", {{"plan", id}, {"role", restores ? "restore" : "force"}}));
+  const char* const role = restores ? "restore" : plan.kind == RecoveryPlan::Kind::undo ? "undo" : "force";
+  TRY(client_of(server, node).call("POST", "recovery", {{"plan", id}, {"role", role}}));
   return {};
 }
 
@@ -172,6 +184,9 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::string& accepted = arguments.text("--accept-loss");
   const bool names_backup = !arguments.text("--backup").empty();
+  const bool undoes = arguments.flag("--undo");
+  if (undoes && (names_backup || arguments.flag("--finish")))
+    return usage("--undo takes neither --backup nor --finish");
   if (arguments.flag("--finish") && (names_backup || !accepted.empty()))
     return usage("--finish takes no plan or backup");
   if (arguments.flag("--finish")) return finish_recovery(server);
@@ -180,22 +195,30 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
   const auto has_accepted = [&](const SurveyedNode& node) { return node.plan == accepted && node.state != "failed"; };
   if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted, survey);
 
-  const RecoveryPlan::Kind needed = choose_plan(survey, names_backup).kind;
+  const RecoveryPlan::Kind needed = (undoes ? choose_undo(survey) : choose_plan(survey, names_backup)).kind;
+  if (undoes && needed == RecoveryPlan::Kind::none) {
+    return client_error(Errc::invalid_request,
+                        "no node that responds has metadata from before a restore. It is kept only on the node that "
+                        "restored the backup, and only until `firn recover --finish`");
+  }
   SurveyedBackup backup;
   if (needed == RecoveryPlan::Kind::force) backup = local.fetch().value_or(SurveyedBackup{});
   if (needed == RecoveryPlan::Kind::restore) {
     TRY_LET(backup, local.fetch());
   }
-  const RecoveryPlan plan = choose_plan(survey, names_backup, backup);
+  const RecoveryPlan plan = undoes ? choose_undo(survey) : choose_plan(survey, names_backup, backup);
   const bool has_steps = plan.kind != RecoveryPlan::Kind::none && plan.kind != RecoveryPlan::Kind::wait;
   // A file may be replaced under its name, and the plan then loses something else.
   const std::string restored =
-      plan.kind == RecoveryPlan::Kind::restore ? fmt::format("{} {}", backup.name, backup.log_entries) : "";
+      plan.kind == RecoveryPlan::Kind::restore
+          ? fmt::format("{} {}{}", backup.name, backup.log_entries, backup.is_held ? " held" : "")
+          : (undoes ? plan_under_way(survey) : "");
   const std::string id = has_steps ? plan_id(plan, survey, restored) : "";
   boost::json::object result{{"nodes", surveyed_rows(survey)},
                              {"plan", id},
                              {"description", describe(plan, survey, backup)},
-                             {"plan_under_way", plan_under_way(survey)}};
+                             {"plan_under_way", plan_under_way(survey)},
+                             {"can_undo", std::ranges::any_of(survey, &SurveyedNode::can_undo)}};
   if (accepted.empty()) return result;
   if (accepted != id) {
     return client_error(Errc::invalid_request,
@@ -226,6 +249,7 @@ Report render_survey(const boost::json::object& result, const Arguments& argumen
         "Otherwise end it with: firn recover --finish\n",
         plan);
   }
+  if (flag_in(result, "can_undo")) text += "To take the restore back, run: firn recover --undo\n";
   return {text};
 }
 
@@ -269,7 +293,9 @@ Report render_recovery(const boost::json::object& result, const Arguments& argum
     return {"Start firnd within an hour. It restores the backup. Then repeat this command.\n"};
   }
   if (!flag_in(result, "finished")) return {"No recovery is under way.\n"};
-  return {"The recovery is finished, and deletion has resumed.\n"};
+  const std::uint64_t removed = number_in(result, "metadata_files_removed");
+  return {(removed == 0 ? "" : "Removed " + format_count(removed, "unreadable old metadata file") + " of tables.\n") +
+          "The recovery is finished, and deletion has resumed.\n"};
 }
 
 }  // namespace

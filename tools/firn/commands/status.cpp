@@ -7,6 +7,7 @@
 #include <cstdlib>
 
 #include "command.h"
+#include "commands/bucket_backup.h"
 #include "commands/health_list.h"
 #include "json_fields.h"
 #include "request.h"
@@ -261,7 +262,7 @@ std::string node_state(const boost::json::object& node) {
 
 std::string backup_line(const boost::json::object& status) {
   const auto schedule = object_at(status, "backup"), last = object_at(schedule, "last");
-  if (schedule.empty()) return {};
+  if (schedule.empty()) return status.contains("notices") ? "backup    off for the metadata\n" : "";
   const std::string age = last.empty() ? "none yet" : format_duration(number_in(last, "age_seconds")) + " ago";
   return fmt::format("backup    {}; every {} to {}\n", age, format_duration(number_in(schedule, "interval_seconds")),
                      text_at(schedule, "target"));
@@ -322,7 +323,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   text += fmt::format("drives    {} of {} in; {}\n", drives_in(drives), drives.size(), writes_line(status));
   text += objects_lines(status);
   text += "repair    " + repair_line(status) + "\n" + failing_repairs_line(status);
-  text += backup_line(status);
+  text += backup_line(status) + bucket_backups_line(status);
   text += reconciliation_lines(status);
   text += io_backend_line(status);
   if (status.contains("growth")) text += room_line(object_at(status, "growth"));
@@ -335,7 +336,7 @@ Report render_status(const boost::json::object& status, const Arguments&) {
   text += groups.size() > 1 ? groups_lines(groups) + "\n"
                             : "metadata  " + metadata_line(object_at(status, "metadata")) +
                                   (lacks_voters ? "; NO LEADER: too few voters are reachable" : "") + "\n\n";
-  text += problems_block(array_at(status, "problems"));
+  text += problems_block(array_at(status, "problems")) + notices_block(array_at(status, "notices"));
   if (const auto nodes = array_at(status, "nodes"); !nodes.empty()) text += nodes_table(nodes, drives) + "\n";
   return {text + drives_table(drives)};
 }

@@ -36,6 +36,8 @@ constexpr Option kPolicyOptions[]{
     {"--expire-retain-last", text, "COUNT", "Snapshots to keep on each branch. Default: the table's property, or 1."},
     {"--expire-max-snapshots", text, "COUNT|off", "Expire a branch's older snapshots before their age. Default: off."},
     {"--restore-points", choice, "on|off|default", "Keep one of those snapshots for each hour, as a tag. Default: on."},
+    {"--daily-points", text, "COUNT|off", "Expiry keeps the table's state at the end of so many days. Default: off."},
+    {"--monthly-points", text, "COUNT|off", "The same for the end of so many months. Default: off."},
     {"--orphans", choice, "on|off|default", "Remove orphan files automatically. The next setting switches it on."},
     {"--orphans-older-than", text, "DURATION", "Age of the orphans to remove, at least 1d. Default: 3d."},
     {"--exclusive-location", choice, "on|off|default",

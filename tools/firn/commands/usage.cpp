@@ -125,7 +125,11 @@ Report render_usage(const boost::json::object& usage, const Arguments&) {
     add(text_at(row, "bucket"), row, std::to_string(number_in(row, "uploads")));
   }
   if (buckets.size() != 1) add("total", usage, "");
-  return {table.text() + versions_table(buckets) + space_table(buckets)};
+  std::string text = table.text() + versions_table(buckets) + space_table(buckets);
+  if (const std::uint64_t held = number_in(usage, "backup_held_bytes"); held > 0) {
+    text += "\n" + format_bytes(held) + " of deleted data stay on the drives until the next metadata backup.\n";
+  }
+  return {text};
 }
 
 }  // namespace

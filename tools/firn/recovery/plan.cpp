@@ -16,6 +16,13 @@ namespace {
 
 using PlanKind = RecoveryPlan::Kind;
 
+constexpr std::string_view kHeldBackup =
+    "Objects that were overwritten or deleted since then return, because the drives have kept their data. That data\n"
+    "is not repaired or moved, so some may be unreadable if drives were replaced or drained in between.";
+constexpr std::string_view kReleasedBackup =
+    "DESTROYS the objects that were overwritten since then: the new version is lost, and the old one is unreadable.\n"
+    "Deleted objects return unreadable too. The drives keep the data of only the newest scheduled backup.";
+
 bool can_vote(const SurveyedNode& node) { return node.log_entries() > 0 && !node.has_failed; }
 
 const SurveyedNode* find_most_advanced(const Survey& survey) {
@@ -78,10 +85,10 @@ std::string describe_force(std::uint64_t node, const Survey& survey, const Surve
 std::string describe_restore(const Survey& survey, const SurveyedBackup& backup) {
   std::string text = fmt::format(
       "Plan: restore {} on {}{}.\n"
-      "LOSES every change since {}: objects, table commits, users, and revocations.\n"
+      "LOSES every change since {}: objects, table commits, users, and revocations.\n{}\n"
       "If a master key or the cluster key has changed since then, firnd needs the previous one too.",
       backup.name, survey.front().name(), survey.size() > 1 ? ", and let the other nodes copy it" : "",
-      readable_utc(backup.time_ms));
+      readable_utc(backup.time_ms), backup.is_held ? kHeldBackup : kReleasedBackup);
   if (survey.size() > 1 && !backup.erasure.empty()) {
     text += fmt::format("\nNew objects are written as {}, the erasure coding at that time.", backup.erasure);
   }
@@ -122,6 +129,14 @@ RecoveryPlan choose_plan(const Survey& survey, bool names_backup, const Surveyed
   return {PlanKind::force, best->number};
 }
 
+RecoveryPlan choose_undo(const Survey& survey) {
+  const SurveyedNode* chosen = nullptr;
+  for (const SurveyedNode& node : survey) {
+    if (node.can_undo && (chosen == nullptr || node.history > chosen->history)) chosen = &node;
+  }
+  return chosen == nullptr ? RecoveryPlan() : RecoveryPlan{PlanKind::undo, chosen->number};
+}
+
 std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup) {
   // A rejoin loses only the stale metadata, so its id stays while other nodes start and catch up.
   const SurveyedNode* const led = plan.kind == PlanKind::rejoin ? find_led_node(survey) : nullptr;
@@ -149,6 +164,11 @@ std::string describe(const RecoveryPlan& plan, const Survey& survey, const Surve
       return describe_force(plan.node, survey, backup);
     case PlanKind::restore:
       return describe_restore(survey, backup);
+    case PlanKind::undo:
+      return fmt::format(
+          "Plan: return to the metadata that {} had before the restore.\n"
+          "LOSES every change since the restore began: objects, table commits, users, and revocations.",
+          std::ranges::find(survey, plan.node, &SurveyedNode::number)->name());
     case PlanKind::rejoin:
       return fmt::format(
           "Plan: set the stale metadata of {} aside, and copy it from the leader.\n"

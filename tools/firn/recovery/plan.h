@@ -18,6 +18,7 @@ struct RecoveryPlan {
     force,    ///< `node` becomes the only voter.
     restore,  ///< `node` restores a backup.
     rejoin,   ///< The stale nodes copy the metadata of `node`.
+    undo,     ///< `node` returns to the metadata that it had before a restore.
   };
   Kind kind = Kind::none;
   std::uint64_t node = 0;
@@ -28,10 +29,14 @@ struct SurveyedBackup {
   std::uint64_t log_entries = 0;
   UnixMs time_ms = 0;
   std::string erasure = {};  ///< The coding of new objects at that time.
+  bool is_held = false;      ///< The drives have kept the data that it refers to.
 };
 
 /// `newest` is the last scheduled backup. It is restored if every node's metadata is older.
 RecoveryPlan choose_plan(const Survey& survey, bool names_backup, const SurveyedBackup& newest = {});
+
+/// Takes the last restore back. Its kind is `none` if no node can do that.
+RecoveryPlan choose_undo(const Survey& survey);
 
 /// Changes when the plan would lose something else.
 std::string plan_id(const RecoveryPlan& plan, const Survey& survey, const std::string& backup);

@@ -140,7 +140,7 @@ Result<boost::json::object> finish_recovery(const AdminClient& server) {
   }
   TRY(check_recovered(server, survey));
   // After a plan that failed, the pauses have another cause.
-  const bool has_recovered = std::ranges::count(survey, "done", &SurveyedNode::state) > 0;
+  const bool has_recovered = std::ranges::any_of(survey, &SurveyedNode::has_recovered);
   boost::json::array tiers;
   if (has_recovered) {
     TRY_LET(const auto listed, server.call("GET", "tiers", {}));
@@ -154,10 +154,15 @@ Result<boost::json::object> finish_recovery(const AdminClient& server) {
     }
     TRY(server.call("POST", "deletion/resume", {}));
   }
+  std::uint64_t removed = 0;
+  bool cleans_tables = has_recovered;
   for (const SurveyedNode& node : survey) {
-    if (!node.plan.empty()) TRY(client_of(server, node).call("DELETE", "recovery", {}));
+    if (node.plan.empty()) continue;
+    const char* const tables = std::exchange(cleans_tables, false) ? "true" : "false";
+    TRY_LET(const auto finished, client_of(server, node).call("DELETE", "recovery", {{"tables", tables}}));
+    removed += number_in(finished, "metadata_files_removed");
   }
-  return boost::json::object{{"finished", true}, {"tiers", std::move(tiers)}};
+  return boost::json::object{{"finished", true}, {"tiers", std::move(tiers)}, {"metadata_files_removed", removed}};
 }
 
 }  // namespace firn::cli

@@ -22,7 +22,9 @@ SurveyedNode read_surveyed_node(const boost::json::object& response) {
                     .history = number_in(response, "history"),
                     .plan = text_at(mark, "plan"),
                     .state = text_at(mark, "state"),
-                    .failure = text_at(mark, "failure")};
+                    .failure = text_at(mark, "failure"),
+                    .has_recovered = flag_in(mark, "has_recovered") || text_at(mark, "state") == "done",
+                    .can_undo = flag_in(mark, "can_undo")};
   for (const auto& each : array_at(response, "groups")) {
     SurveyedNode::Group& group = node.groups.emplace_back();
     group.last_entry = number_in(each.as_object(), "last_entry");

@@ -29,6 +29,8 @@ struct SurveyedNode {
   std::vector<Group> groups = {};
   /// Its recovery mark, if it has one. The state is "pending", "failed" or "done".
   std::string plan = {}, state = {}, failure = {};
+  bool has_recovered = false;
+  bool can_undo = false;  ///< It has the metadata that its plan has replaced.
 
   bool responds() const { return why_silent.empty(); }
   /// Over all groups. 0 if it has no metadata.

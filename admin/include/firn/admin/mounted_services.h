@@ -4,6 +4,10 @@ namespace firn {
 namespace backup {
 class Service;
 }
+namespace bucket_backup {
+class Backups;
+class Runs;
+}  // namespace bucket_backup
 namespace config {
 struct Config;
 }
@@ -69,6 +73,8 @@ struct MountedServices {
   backup::Service* backups = nullptr;
   health::Monitor* health = nullptr;
   iceberg::SystemTables* system_tables = nullptr;
+  bucket_backup::Backups* bucket_backups = nullptr;
+  bucket_backup::Runs* backup_runs = nullptr;
   ldap::Server* ldap = nullptr;      ///< Null unless LDAP is configured.
   bool has_well_known_root = false;  ///< And no setting allows that.
 };

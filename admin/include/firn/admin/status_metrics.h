@@ -52,6 +52,9 @@ inline std::uint64_t free_bytes(const volume::DriveUsage& usage) {
   return usage.capacity_bytes - std::min(usage.allocated_bytes, usage.capacity_bytes);
 }
 
+/// More than 90 % are in use.
+inline bool is_nearly_full(const volume::DriveUsage& usage) { return free_bytes(usage) < usage.capacity_bytes / 10; }
+
 /// The sum of all buckets.
 struct StoredTotals {
   std::uint64_t buckets = 0;

@@ -9,6 +9,9 @@
 /// How a version is encrypted (docs/formats/encryption.md). Members are stored by position (wire.h): append only.
 namespace firn::metadata {
 
+/// The kind of the cluster's entries that store wrapped keys.
+inline constexpr const char* kWrappedKeyKind = "kms-key";
+
 /// A body is encrypted in blocks. Each is stored with its tag behind it, and only the last may be shorter.
 inline constexpr std::uint64_t kCipherBlockBytes = 65'520;
 inline constexpr std::uint64_t kCipherTagBytes = 16;

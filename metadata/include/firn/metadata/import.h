@@ -68,6 +68,8 @@ struct ImportVersion {
   BodyRef body = {};
   std::optional<Uuid> upload = {};  ///< Holds the slices of `body` until now, and is removed.
   std::vector<CipherRun> cipher = {};
+  /// Needs feature level 5. The version is added as by a client, but with the source's time, and gets no receipt.
+  bool is_restore = false;
 };
 
 /// Command: removes an imported version and its receipt, or only the receipt if the version is gone.

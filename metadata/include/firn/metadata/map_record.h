@@ -11,6 +11,10 @@ namespace firn::metadata {
 
 /// Earlier releases drop a map's coding and its drives' roles when they store the next version.
 inline constexpr std::uint32_t kLevelOfCodingChanges = 5, kLevelOfMetadataDrives = 5;
+inline constexpr const char* kMetadataDrivesNeedLevel =
+    "A metadata drive needs feature level 5. Upgrade all nodes, then run `firn raise-level`.";
+/// A node of a cluster keeps its metadata on so many of its drives.
+inline constexpr std::size_t kCopiesPerNode = 2;
 
 /// A drive and a stripe set as the metadata tier records them (the volume tier's ClusterMap says the same in its own
 /// words).

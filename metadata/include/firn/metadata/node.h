@@ -182,6 +182,7 @@ class Node {
     MapRecord map;
     std::uint64_t log_entries = 0;  ///< Applied entries, summed over all groups.
     UnixMs time_ms = 0;             ///< The time of the last entry.
+    std::uint32_t feature_level = 1;
   };
   /// Reads and checks a whole backup. Errc::corrupt, not_found.
   static Result<BackupSummary> inspect_backup(const std::filesystem::path& backup);

@@ -11,9 +11,11 @@
 /// The state of a replicated bucket other than its versions: entries, namespaces, tables and views.
 namespace firn::metadata {
 
+inline constexpr std::string_view kTablePolicyKind = "table-policy";
+
 /// Lifecycle rules, the gateway's bucket settings, a warehouse's table policy, and versioning. In key order.
 inline constexpr auto kReplicatedKinds =
-    std::to_array<std::string_view>({"lifecycle", "s3-setting", "table-policy", kVersioningKind});
+    std::to_array<std::string_view>({"lifecycle", "s3-setting", kTablePolicyKind, kVersioningKind});
 
 /// Entries of other kinds belong to each site. A replica may write those, and they take no sequence number there.
 bool is_replicated_kind(std::string_view entry_kind);

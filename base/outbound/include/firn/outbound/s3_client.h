@@ -19,6 +19,9 @@ namespace firn::outbound {
 class CredentialSource;
 struct UnsignedRequest;
 
+/// The user metadata that ties Firn's copy at another store to its source, because that store assigns the version ids.
+inline constexpr std::string_view kSourceVersionName = "firn-source-version";
+
 /// Must have passed `check_s3_access`.
 struct S3Bucket {
   std::string name;

@@ -29,9 +29,8 @@ Tolerance metadata_tolerance(const metadata::MapRecord& map);
 /// Whether objects of this coding would survive a loss of drives that can destroy their metadata.
 bool outlasts_metadata(const metadata::MapRecord& map, erasure::Shape shape);
 
-/// The fewest nodes on which the coding tolerates a node failure.
-std::size_t nodes_needed(erasure::Shape shape);
-/// The same for all codings that the cluster has had. Their sets remain, so it cannot shrink further.
+/// The fewest nodes on which all codings that the cluster has had tolerate a node failure. Their sets remain, so it
+/// cannot shrink further.
 std::size_t nodes_needed(const metadata::MapRecord& map);
 
 /// The object of `CodingForecast::small_object_bytes`.

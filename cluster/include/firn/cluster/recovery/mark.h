@@ -15,6 +15,7 @@ struct RecoveryMark {
     force,    ///< It becomes the only voter.
     restore,  ///< Its metadata is replaced by a backup.
     rejoin,   ///< Its metadata is set aside, and copied from the leader.
+    undo,     ///< It returns to the metadata that a restore has set aside.
   };
   enum class Phase : std::uint8_t { accepted, begun, set_aside, reverting, failed, done };
 
@@ -22,10 +23,17 @@ struct RecoveryMark {
   Role role = Role::force;
   Phase phase = Phase::accepted;
   UnixMs accepted_ms = 0;
-  std::string backup;   ///< A path.
-  std::string failure;  ///< From Phase::reverting on.
+  std::string backup;              ///< A path.
+  std::string failure;             ///< From Phase::reverting on.
+  bool replaces_metadata = false;  ///< The node had metadata when the plan was accepted.
+  std::string undone_plan = {};    ///< The plan that this one takes back.
 
   bool is_pending() const { return phase < Phase::failed; }
+  /// The node's metadata comes from a recovery. After an undo that has failed, that is the earlier one.
+  bool has_recovered() const { return phase == Phase::done || (phase == Phase::failed && !undone_plan.empty()); }
+  bool can_undo() const {
+    return phase == Phase::done && replaces_metadata && (role == Role::restore || role == Role::undo);
+  }
 };
 
 std::string_view to_string(RecoveryMark::Role role);

@@ -38,6 +38,8 @@ struct MaintenanceContext {
   std::function<LeaseId(metadata::GroupId)> first_open_lease_heard = {};
   /// Whether this node repairs the drive's missing shards. May be empty if there are no other nodes.
   std::function<bool(DriveIndex)> repairs = {};
+  /// Whether a drive is nearly full, so that the holds of backups must yield. May be empty.
+  std::function<bool()> lacks_space = {};
 };
 
 /// Durably rewinds the drive's next orphan sweep to `from`, because records of that and later leases may have

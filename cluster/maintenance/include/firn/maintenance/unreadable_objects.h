@@ -7,7 +7,7 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
-#include "firn/metadata/client.h"
+#include "firn/metadata/versions.h"
 
 namespace firn::server {
 
@@ -28,11 +28,13 @@ struct UnreadableObjects {
   std::vector<UnreadableUpload> uploads;  ///< Open uploads with such a part, up to `kDetailsMax`.
 };
 
+using VersionVisitor = std::function<Task<>(BucketId, const metadata::KeyedVersion&)>;
+
 /// The object versions with data in any of these extents. An extent's references carry no object names, so this reads
-/// every version's record, unless no extents are given.
+/// every version's record, unless no extents are given. `visit`, if set, is called for each result.
 ///
 /// Threads: any io thread. Memory: 8 MiB of names. Errc::cancelled when `closing` begins to hold.
 Task<UnreadableObjects> find_unreadable_objects(metadata::Client& metadata, std::vector<ExtentId> extents,
-                                                std::function<bool()> closing);
+                                                std::function<bool()> closing, VersionVisitor visit = {});
 
 }  // namespace firn::server

@@ -40,6 +40,14 @@ class RunState {
   void set_keeps_orphans(bool keeps) { keeps_orphans_ = keeps; }
   /// The lease that this node reports to the orphan sweep. The sweep deletes nothing while a node reports none.
   LeaseId reported_lease(LeaseId first_open) const { return keeps_orphans() ? LeaseId{} : first_open; }
+  /// A restore can still be undone. The replaced metadata refers to the extents that are freed meanwhile.
+  void set_keeps_freed(bool keeps) { keeps_freed_ = keeps; }
+  /// The readers that this node reports to the reclaimer. Nothing is reclaimed while a node reports 0.
+  std::uint64_t reported_reads(std::uint64_t reads_since) const { return keeps_freed_ ? 0 : reads_since; }
+
+  /// A data drive of the cluster is nearly full, as last measured.
+  bool lacks_space() const { return lacks_space_.load(); }
+  void set_lacks_space(bool lacks) { lacks_space_ = lacks; }
 
   /// Runs `work` in the background, inside the gate. Returns false, and runs nothing, once the gate is closed.
   bool spawn(boost::asio::awaitable<void> work);
@@ -51,7 +59,7 @@ class RunState {
   std::atomic<StopPhase> stop_phase_{StopPhase::none};
   std::atomic<bool> closing_{false};
   std::atomic<bool> restarting_{false};
-  std::atomic<bool> keeps_orphans_{false};
+  std::atomic<bool> keeps_orphans_{false}, keeps_freed_{false}, lacks_space_{false};
   Gate gate_;
 };
 

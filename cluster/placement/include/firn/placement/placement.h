@@ -28,6 +28,8 @@ std::uint64_t mixed(std::uint64_t value);
 
 /// Whether the loss of any one domain would leave k shards of a set spread over that many.
 bool domains_suffice(std::size_t domains, erasure::Shape shape);
+/// The fewest domains for which that holds. The coding must have parity.
+std::size_t nodes_needed(erasure::Shape shape);
 
 /// The coding of temporary sets where too few nodes are left for the cluster's own: half parity, and as many shards as
 /// that allows. Two nodes suffice for it. 4+2 becomes 3+3.

@@ -82,6 +82,9 @@ struct TableCommit {
   bool creates() const;
 };
 
+/// A random version 4 UUID, with hyphens.
+std::string new_uuid();
+
 /// Whether the key prefix of a table's location also holds a Delta or Hudi table.
 Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std::string& prefix);
 

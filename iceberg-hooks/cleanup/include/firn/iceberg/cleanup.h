@@ -41,6 +41,8 @@ struct ExpiryOptions {
   bool removes_metadata_files = false;
   /// Commits wait for this run, so it does not read the remaining snapshots first. No file moves before they are read.
   bool is_urgent = false;
+  /// Keeps a restore point for each of so many days and months. With 0, such tags are ordinary ones.
+  std::uint32_t daily_points = 0, monthly_points = 0;
 };
 
 /// A scan is expected to end within this time. The files of a snapshot, and a metadata file, stay that long after they

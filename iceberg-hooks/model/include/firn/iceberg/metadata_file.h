@@ -37,5 +37,8 @@ bool exceeds_metadata_limit(const Error& failure);
 
 /// The number in "00007-<uuid>.metadata.json" or "v7.metadata.json", or 0. Each commit adds one.
 std::uint32_t metadata_file_number(std::string_view path);
+/// Whether the path ends in a catalog's name, such as "00007-<uuid>.metadata.json". People make copies under other
+/// names, such as "v7.metadata.json".
+bool is_catalog_file_name(std::string_view path);
 
 }  // namespace firn::iceberg

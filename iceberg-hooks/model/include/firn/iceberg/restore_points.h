@@ -1,33 +1,32 @@
 #pragma once
 
+#include <array>
 #include <boost/json/object.hpp>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "firn/base/time_formats.h"
+#include "firn/base/clock.h"
 
-/// A restore point is a tag on the snapshot that was current at the end of an hour in UTC: firn-2026-12-30T14.
+/// A restore point is a tag on the snapshot that was current at the end of an hour, a day or a month in UTC:
+/// firn-2026-12-30T14, firn-2026-12-30 or firn-2026-12.
 namespace firn::iceberg {
 
-inline constexpr UnixMs kRestorePointPeriodMs = 3'600'000;
+enum class PointPeriod : std::uint8_t { hour, day, month };
+inline constexpr std::array kPointPeriods{PointPeriod::hour, PointPeriod::day, PointPeriod::month};
 
-inline std::string restore_point_name(UnixMs time) {
-  return "firn-" + rfc3339(time).substr(0, std::string_view("2026-12-30T14").size());
-}
+/// The start of the period that contains `time`, or of the one `later` periods after it.
+UnixMs period_start(PointPeriod period, UnixMs time, std::int64_t later = 0);
 
-/// The end of the hour in a restore point's name.
-inline std::optional<UnixMs> restore_point_time(std::string_view name) {
-  constexpr std::string_view kPrefix = "firn-";
-  if (!name.starts_with(kPrefix)) return std::nullopt;
-  const auto start = parse_rfc3339(std::string(name.substr(kPrefix.size())) + ":00:00Z");
-  if (!start || restore_point_name(*start) != name) return std::nullopt;
-  return *start + kRestorePointPeriodMs;
-}
+/// The name for the period that contains `time`.
+std::string restore_point_name(PointPeriod period, UnixMs time);
+/// The end of the period in a restore point's name.
+std::optional<UnixMs> restore_point_time(PointPeriod period, std::string_view name);
 
 /// A tag that somebody has given an age limit of its own is an ordinary one.
-inline bool is_restore_point(std::string_view name, const boost::json::object& ref) {
-  return restore_point_time(name) && ref.at("type") == "tag" && !ref.contains("max-ref-age-ms");
-}
+bool is_restore_point(PointPeriod period, std::string_view name, const boost::json::object& ref);
+/// For any period.
+bool is_restore_point(std::string_view name, const boost::json::object& ref);
 
 }  // namespace firn::iceberg

@@ -87,6 +87,8 @@ class TableCommands {
   /// Changes the policy of a table, namespace, warehouse or catalog, and returns the effective one. The value "default"
   /// resets a setting. `may_delete_versions` asks for the right to delete versions by id.
   Task<Json> policy(std::string target, Settings changes, MayDelete may_delete, MayDelete may_delete_versions = {});
+  /// A stored policy from a backup, without its cold tier. Empty if no setting is left. Errc::corrupt.
+  static Result<std::string> restorable_policy(std::string_view stored);
   Task<Json> set_guard(std::string table, bool on);
   /// Takes or renews the hold of that name. A duration of zero releases it.
   Task<Json> hold(std::string table, std::string name, std::string duration);

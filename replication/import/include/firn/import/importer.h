@@ -2,8 +2,10 @@
 
 #include <boost/json/object.hpp>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "firn/base/runtime.h"
@@ -26,7 +28,19 @@ struct Options {
   bool is_final = false;
   bool force = false;
   outbound::S3Options access = {};
+  std::string request = {};  ///< Tells apart the runs of other Work.
   friend bool operator==(const Options&, const Options&) = default;
+};
+
+class Session;
+/// The body of a run, on io thread 0.
+using Work = std::function<Task<>(Session&)>;
+
+/// A kind of run that reads another S3 store. The texts must outlive the Importer.
+struct RunKind {
+  std::string_view job = "import";
+  std::string_view noun = "import";
+  std::string_view if_busy = "An import with other options is running. Wait for it, or run `firn import --cancel`.";
 };
 
 /// Copies buckets from another S3 store, one run at a time, on the node that received the request.
@@ -37,7 +51,7 @@ struct Options {
 /// Memory: one transfer window, and a few listing pages for each bucket and key in progress, whatever its size.
 class Importer {
  public:
-  Importer(Runtime& runtime, objects::Store& store);
+  Importer(Runtime& runtime, objects::Store& store, RunKind kind = {});
   ~Importer();
 
   void start(jobs::Runner& runner);
@@ -46,7 +60,8 @@ class Importer {
 
   /// Starts a run and returns its status. A run with the same options that is under way is joined.
   /// Errc::invalid_argument, feature_level_required; invalid_request if another run is under way.
-  Task<boost::json::object> begin(Options options);
+  /// `work` replaces the import of the buckets.
+  Task<boost::json::object> begin(Options options, Work work = {});
   /// The progress or the report of the last run.
   boost::json::object status() const;
   /// Asks the run to end.

@@ -41,6 +41,7 @@ struct Status {
   std::optional<UnixMs> overdue_since_ms;
   std::string failure;  ///< The error of the latest attempt. Empty after a success.
   UnixMs failing_since_ms = 0;
+  bool has_yielded = false;  ///< Full drives have freed data that `last` refers to.
 };
 
 /// Makes the scheduled backups, and those that an operator requests for an S3 store or a download.

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <boost/json/object.hpp>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -35,6 +36,12 @@ std::optional<Name> parse_name(std::string_view text);
 std::string random_tag();
 /// The empty file that ends retention in a series.
 std::string closed_marker(const Uuid& cluster, std::string_view series);
+/// The empty file that says that the drives no longer keep the data of this backup.
+std::string released_marker(const Name& backup);
+
+/// From this feature level, the drives keep the data of the newest scheduled backup, for at least this long.
+inline constexpr std::uint32_t kLevelOfHolds = 5;
+inline constexpr std::chrono::days kHoldMin{7};
 
 struct StoredFile {
   std::string name;

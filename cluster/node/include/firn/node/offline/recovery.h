@@ -45,6 +45,8 @@ class RecoveryFiles {
   Result<> apply(StoredMark& stored, const RestoredNode& node) const;
   Result<> set_metadata_aside(StoredMark& stored) const;
   Result<> remove_partial_metadata() const;
+  Result<> undo(StoredMark& stored, const RestoredNode& node) const;
+  Result<> rename_on_drives(const std::string& from, const std::string& to) const;
   Result<> remove_entries(std::string_view prefix) const;
   Result<> revert(StoredMark& stored) const;
   static Result<> enter(StoredMark& stored, RecoveryMark::Phase phase);

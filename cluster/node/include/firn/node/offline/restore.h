@@ -37,6 +37,9 @@ struct RestoredNode {
 Result<Restored> restore_metadata(const std::vector<std::filesystem::path>& drives, const std::filesystem::path& backup,
                                   RestoredNode said = {});
 
+/// Writes a backup of a standalone server that is stopped.
+Result<> back_up_stopped(const std::vector<std::filesystem::path>& drives, const std::filesystem::path& backup);
+
 /// The cluster of the first directory that is a drive. Nothing if none is. Changes nothing.
 Result<std::optional<Uuid>> cluster_of_drives(const std::vector<std::filesystem::path>& drives);
 

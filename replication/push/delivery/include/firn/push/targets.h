@@ -37,6 +37,10 @@ class Targets {
     Target target;
     std::string warning;
   };
+  /// Validates the settings, and fills in the defaults.
+  static Result<> normalize(Target& target);
+  /// Writes, reads and deletes an object in the target's bucket. The warning is set if the deletion has failed.
+  Task<Added> probe(Target target);
   /// Probes the store and stores the target. `replace` allows an existing name with the same bucket.
   Task<Added> add(std::string name, Target target, bool replace);
   /// Rejected while an enabled rule names the target.

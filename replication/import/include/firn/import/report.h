@@ -11,8 +11,8 @@
 #include <unordered_set>
 #include <vector>
 
-#include "estimate.h"
 #include "firn/base/result.h"
+#include "firn/import/estimate.h"
 #include "firn/import/importer.h"
 
 namespace firn::importing {
@@ -45,7 +45,8 @@ class Report {
   static constexpr std::size_t kFindingsMax = 1000;
   static constexpr std::size_t kDifferingKeysMax = 100'000;
 
-  explicit Report(const Options& options);
+  /// `noun` names the run in the log.
+  Report(const Options& options, std::string_view noun);
 
   /// The reference is valid as long as the report.
   BucketReport& add_bucket(std::string name);
@@ -57,6 +58,10 @@ class Report {
   void differ(BucketReport& bucket, const Finding& finding);
   /// Whether `differ` has recorded the key. Only the first `kDifferingKeysMax` keys are remembered.
   bool differs(const BucketReport& bucket, const std::string& key) const;
+  /// Notes how the encryption and the digests of the copied versions differ from the source's.
+  void note_conversions(const BucketReport& bucket);
+  /// Sets a further member of the status.
+  void set(std::string_view name, boost::json::value value);
   void set_estimate(FinalRunEstimate estimate);
   void end(const Result<>& result);
 
@@ -65,6 +70,7 @@ class Report {
  private:
   void add(boost::json::array& list, const BucketReport& bucket, const Finding& finding);
 
+  const std::string_view noun_;
   mutable std::mutex mutex_;
   boost::json::object head_;                           // GUARDED_BY(mutex_)
   std::deque<BucketReport> buckets_;                   // GUARDED_BY(mutex_)

@@ -10,7 +10,7 @@
 
 #include "firn/base/transfer_window.h"
 #include "firn/metadata/changes.h"
-#include "replica.h"
+#include "firn/push/replica.h"
 
 namespace firn::push {
 
@@ -36,6 +36,7 @@ struct Item {
   // For a change of the log.
   metadata::Position previous = {};
   std::uint64_t sequence = 0;
+  Replica replica = {};  ///< Once it is delivered.
 };
 
 /// Delivers items in parallel, in order for each key, and reports the progress about once a second.

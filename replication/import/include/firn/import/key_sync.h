@@ -1,9 +1,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 
-#include "source.h"
-#include "transfer.h"
+#include "firn/import/source.h"
+#include "firn/import/transfer.h"
 
 namespace firn::importing {
 
@@ -18,6 +20,12 @@ enum class Pass : std::uint8_t {
 };
 
 inline bool uses_other_listing(Pass pass) { return pass == Pass::cross_check || pass == Pass::precheck; }
+
+using KeyStep = std::function<Task<>()>;
+
+/// Repeats `step` while its error may pass, and returns the error that remains, if any. `after_change` may be empty,
+/// and runs before a repeat if the source has changed. A failure of this function means that the run cannot continue.
+Task<std::optional<Error>> repeat_for_key(Worker& worker, KeyStep step, KeyStep after_change);
 
 /// Merges the source's versions of one key with the imported ones, oldest first. `history` is empty for a key that
 /// only Firn lists. A version is removed as deleted only after the source has confirmed that it is gone.

@@ -5,14 +5,27 @@
 #include <string>
 #include <utility>
 
+#include "firn/import/session.h"
+#include "firn/import/source.h"
 #include "firn/metadata/import.h"
-#include "session.h"
-#include "source.h"
 
 namespace firn::importing {
 
 /// The last encryption that was met at the source, and Firn's closest one. Saves a call to the KMS for each version.
 using LastEncryption = std::pair<metadata::Encryption, metadata::Encryption>;
+
+/// The properties of a version before a backup sent it. The store's copy may have others. Stored by member position
+/// (wire.h): append only.
+struct Original {
+  UnixMs modified_ms = 0;
+  std::string etag;
+  metadata::Checksum checksum;  ///< Over all bytes.
+  std::string storage_class;
+  metadata::NameValues tags;
+  metadata::Retention retention;
+  metadata::LegalHold legal_hold = metadata::LegalHold::unset;
+  metadata::Encryption encryption;
+};
 
 /// The state of the task for one key.
 struct Worker {
@@ -21,6 +34,8 @@ struct Worker {
   Source& source;
   LastEncryption& last_encryption;
   std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
+  /// Set for a restore. The version then gets these values and no receipt, and may follow a client's version.
+  const Original* original = nullptr;
 };
 
 /// Runs when a version's bytes are stored and verified. Returns the version to commit it on top of.

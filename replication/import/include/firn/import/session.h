@@ -13,8 +13,8 @@
 #include "firn/base/rate_limiter.h"
 #include "firn/base/transfer_window.h"
 #include "firn/import/importer.h"
+#include "firn/import/report.h"
 #include "firn/outbound/s3_client.h"
-#include "report.h"
 
 namespace firn::importing {
 
@@ -67,6 +67,9 @@ class Session {
   std::vector<Client> clients_;                          // GUARDED_BY(mutex_)
   RateLimiter limiter_{std::chrono::milliseconds(100)};  // GUARDED_BY(mutex_)
 };
+
+/// The kind of a bucket's entries that record its import. They are local to the site.
+inline constexpr std::string_view kImportKind = "import";
 
 /// The Firn bucket that a run writes.
 struct Destination {

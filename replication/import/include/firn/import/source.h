@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "firn/import/responses.h"
+#include "firn/import/session.h"
 #include "firn/outbound/s3_client.h"
-#include "responses.h"
-#include "session.h"
 
 namespace firn::importing {
 

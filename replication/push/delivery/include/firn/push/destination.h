@@ -18,6 +18,13 @@ namespace firn::push {
 
 using Fields = outbound::S3Client::Fields;
 
+/// A store may need a while to complete a large upload.
+inline constexpr std::chrono::seconds kStallTimeout{60};
+/// For an administrator's request. Well below the timeout of the administration client.
+inline constexpr std::chrono::seconds kProbeTimeout{10};
+/// The keys of the objects that test a target begin with this.
+inline constexpr std::string_view kProbePrefix = ".firn-probe-";
+
 /// An S3 request to a target's bucket. Header names are in lower case.
 struct Call {
   std::string method;
@@ -47,6 +54,8 @@ class Destination {
   /// Nothing for a 404. An empty `version_id` selects the current version.
   Task<std::optional<outbound::Response>> head(std::string key, std::string version_id);
 
+  /// Errc::invalid_bucket_state if the bucket is not versioned.
+  Task<> check_versioning();
   /// Errc::invalid_bucket_state if the bucket is not versioned, or if writing to it could start a loop.
   /// `source_identity` is empty, or the source bucket's `read_identity`.
   Task<> check(std::string source_identity);

@@ -4,10 +4,10 @@
 #include <functional>
 #include <string>
 
-#include "destination.h"
 #include "firn/base/metrics.h"
 #include "firn/base/runtime.h"
 #include "firn/objects/store.h"
+#include "firn/push/destination.h"
 
 namespace firn::push {
 
@@ -27,9 +27,20 @@ inline constexpr std::int64_t kPartsAtOnce = 4;
 
 bool is_sent_in_parts(const metadata::Object& version);
 
+/// A version as the target has stored it.
+struct Replica {
+  std::string version_id;
+  std::string etag;  ///< Without quotes.
+};
+/// From the response to a PUT or a HEAD.
+Replica replica_of(const outbound::Response& response);
+
 /// Stores the bytes of a version as a new version of `key` at the target, which verifies them by MD5. A multipart
 /// upload that fails is aborted.
 /// Memory: 2 MiB for each part that is being sent.
-Task<> upload_version(const Link& link, const std::string& key, const metadata::Object& version, Fields headers);
+Task<Replica> upload_version(const Link& link, const std::string& key, const metadata::Object& version, Fields headers);
+
+/// The version's checksum over all its bytes. If it has none, reads it for a CRC64NVME.
+Task<metadata::Checksum> whole_checksum(const Link& link, const metadata::Object& version);
 
 }  // namespace firn::push

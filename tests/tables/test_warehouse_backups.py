@@ -1,0 +1,115 @@
+"""Backups of a warehouse: the catalog returns with its files, and only named metadata files are sent."""
+
+import pytest
+
+from harness import replication_stores
+from harness.bucket_backups import Backup, failures, keys_of, versions_of
+from harness.catalog import Rest, table_path
+from harness.server import FirnServer
+from harness.table_reader import TableReader
+from harness.table_writer import TableWriter
+
+source, remote = replication_stores.source, replication_stores.remote
+
+
+@pytest.fixture(scope="module")
+def empty(tmp_path_factory):
+    yield from replication_stores.running(FirnServer(tmp_path_factory.mktemp("empty")))
+
+
+@pytest.fixture
+def backup(source, remote):
+    made = Backup(source, remote)
+    made.rest = Rest(source, made.bucket)
+    made.rest.create_namespace("db", owner="sales")
+    made.firn().text("table", "policy", made.bucket, "--compaction", "off")
+    yield made
+    made.firn().run("backup", "remove", made.bucket)
+
+
+def append(table, *ids):
+    for each in ids:
+        table.append([{"id": each, "region": "eu", "value": "v"}])
+
+
+def ids_in(server, bucket, name="t"):
+    reader = TableReader(server, bucket, name)
+    reader.refresh()
+    return sorted(row["id"] for row in reader.rows())
+
+
+def test_an_empty_server_gets_the_tables_with_their_history_policies_and_guard(backup, empty):
+    table = TableWriter(backup.source, backup.bucket).create()
+    append(table, 1, 2, 3)
+    backup.firn().text("table", "policy", f"{backup.bucket}/db.t", "--expire-retain-last", "77")
+    first = backup.add(interval="1h")["backup"]["newest_point"]
+    append(table, 4, 5, 6)
+    backup.add(interval="1h")
+    sent = [entry for entry in versions_of(backup.remote_s3, backup.bucket) if entry["Key"].endswith(".metadata.json")]
+    assert len(sent) == 2 and backup.verify()["tables"] == 1
+
+    assert backup.restore(empty, "--at", first)["tables"] == 1
+    assert ids_in(empty, backup.bucket) == [1, 2, 3]
+    rest = Rest(empty, backup.bucket)
+    assert len(rest.metadata("t")["snapshots"]) == 3
+    assert rest.ok("GET", "namespaces/db")["properties"]["owner"] == "sales"
+    policy = backup.firn(empty).json("table", "policy", f"{backup.bucket}/db.t")["policy"]
+    assert (policy["expire_retain_last"]["value"], policy["compaction"]["value"]) == ("77", "off")
+    data = next(key for key in keys_of(empty.client(), backup.bucket) if key.endswith(".parquet"))
+    assert empty.wire().delete(f"/{backup.bucket}/{data}").status >= 400
+
+    assert "another state" in backup.restore(empty, code=3)["differences"][0]["reason"]
+    assert ids_in(empty, backup.bucket) == [1, 2, 3]
+    backup.restore(empty, "--overwrite")
+    assert ids_in(empty, backup.bucket) == [1, 2, 3, 4, 5, 6]
+
+
+def test_one_table_returns_beside_its_original_and_after_a_purge(backup):
+    table, other = (TableWriter(backup.source, backup.bucket, name).create() for name in ("t", "other"))
+    append(table, 1, 2)
+    append(other, 9)
+    point = backup.add()["backup"]["newest_point"]
+    append(table, 3)
+    words = ["backup", "restore", backup.bucket, "--at", point, "--table", "db.t"]
+    assert "--as" in backup.firn().refused(*words)
+
+    backup.firn().text(*words, "--as", "db.old")
+    copy = backup.rest.metadata("old")
+    assert copy["table-uuid"] != table.metadata["table-uuid"] and copy["properties"]["gc.enabled"] == "false"
+    assert "in use" in backup.firn().refused(*words, "--as", "db.old")
+    backup.rest.ok("DELETE", table_path("old") + "?purgeRequested=true")
+    assert ids_in(backup.source, backup.bucket) == [1, 2, 3]
+
+    for name in "t", "other":
+        backup.rest.ok("DELETE", table_path(name))
+    for key in keys_of(backup.s3, backup.bucket):
+        backup.s3.delete_object(Bucket=backup.bucket, Key=key)
+    backup.next_point()
+    assert "has no table" in backup.firn().refused("backup", "restore", backup.bucket, "--table", "db.t")
+    backup.firn().text(*words, "--as", "db.again")
+    assert ids_in(backup.source, backup.bucket, "again") == [1, 2]
+    assert not [key for key in keys_of(backup.s3, backup.bucket) if "other" in key]
+
+
+def test_a_table_with_a_missing_file_fails_verify_and_is_not_registered(backup, empty):
+    broken, whole = (TableWriter(backup.source, backup.bucket, name).create() for name in ("broken", "t"))
+    append(broken, 1)
+    append(whole, 2)
+    backup.add()
+    lost = next(entry for entry in versions_of(backup.remote_s3, backup.bucket, "db/broken")
+                if entry["Key"].endswith(".parquet"))
+    backup.remote_s3.delete_object(Bucket=backup.bucket, Key=lost["Key"], VersionId=lost["VersionId"])
+    assert list(failures(backup.verify(code=3))) == [lost["Key"]]
+    assert "db.broken is not registered" in failures(backup.restore(empty, code=3))[""]
+    listed = Rest(empty, backup.bucket).ok("GET", "namespaces/db/tables")["identifiers"]
+    assert [each["name"] for each in listed] == ["t"]
+
+
+def test_verify_finds_a_file_that_the_source_had_lost_before_the_point(backup):
+    table = TableWriter(backup.source, backup.bucket).create()
+    append(table, 1)
+    backup.firn().text("table", "guard", f"{backup.bucket}/db.t", "off")
+    data = next(key for key in keys_of(backup.s3, backup.bucket) if key.endswith(".parquet"))
+    backup.s3.delete_object(Bucket=backup.bucket, Key=data)
+    backup.add()
+    assert "the point does not have it" in failures(backup.verify(code=3))[data]
