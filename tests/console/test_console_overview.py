@@ -6,6 +6,8 @@ import pytest
 from playwright.sync_api import expect
 
 from harness import tiers
+from harness.backups import Directory, await_backup
+from harness.bucket_replication import admin as admin_with_keys_of
 from harness.catalog import Rest
 from harness.console import check_accessibility, check_page, press, screenshots
 from harness.firn import Firn
@@ -135,6 +137,55 @@ def test_the_overview_has_the_endpoint_and_lists_a_failing_table_first(make_serv
     check_page(page, "overview-tables")
     press(page, "link", "shop/db.orders")
     expect(page.get_by_role("heading", level=1)).to_have_text("orders")
+
+
+def test_both_kinds_of_backup_are_shown(make_server, open_console, rng, tmp_path):
+    server = Directory(tmp_path / "backups").schedule(make_server(), "6h").with_console().start()
+    store = make_server("store").start()
+    store.client().create_bucket(Bucket="data")
+    fill(server, rng, "a")
+    await_backup(server)
+    admin_with_keys_of(server, store).text("backup", "add", "data", "--url", store.endpoint, "--wait")
+    page = open_console(server)
+    expect(region(page, "Backups")).to_contain_text(
+        re.compile(r"Metadata[\d.]+ m?s old; every 6 h to .*On for 1 bucket"))
+    expect(rows(page, "Bucket backups")).to_have_text([re.compile(r"^data(just now|.* ago)NoneOK$")])
+    expect(region(page, "Notices")).to_have_count(0)
+
+
+def test_a_notice_is_not_a_problem_and_each_state_of_a_backup_has_a_name(console_server, open_console):
+    notice = {"code": "backup_off", "message": "No metadata backup is scheduled.", "remedy": "<b>Start</b> it."}
+    status = Firn(console_server).json("status") | {"problems": [], "notices": [notice]}
+    page = open_console(console_server, path=None)
+    page.route("**/admin/v1/status", lambda route: route.fulfill(json=status))
+    page.goto("/")
+    backups, notices = region(page, "Backups"), region(page, "Notices")
+    expect(backups).to_contain_text("MetadataOffBucketsOff")
+    expect(notices).to_have_text(f"{notice['message']}{notice['remedy']}Notice · backup_off")
+    expect(notices.get_by_role("link")).to_have_attribute("href", "/manual/operations/health#backup_off")
+    expect(region(page, "Health")).to_have_text(HEALTHY)
+    expect(sidebar(page)).to_contain_text("No problems")
+
+    healthy = {"newest_point": "2026-03-02T09:30:12Z", "lag_seconds": 0, "complete": True, "compared_objects": None,
+               "skipped_objects": 0, "expiry_problem": "", "last_error": ""}
+    states = {"None yet1 min 30 sCopying": {"newest_point": None, "complete": False, "lag_seconds": 90},
+              "2 hLagging": {"lag_seconds": 7200}, "Failing": {"last_error": "no route"},
+              "Incomplete": {"skipped_objects": 2}, "Wrong expiry": {"expiry_problem": "no rule"},
+              "Comparing": {"compared_objects": 0}, "OK": {}}
+    status["bucket_backups"] = [healthy | {"bucket": f"lake-{number}"} | changes
+                                for number, changes in enumerate(states.values())]
+    status["problems"] = [{"code": "bucket_backup_lagging", "severity": "warning", "since": "2026-03-02T09:30:12Z",
+                           "subject": "lake-1", "message": "It is behind.", "remedy": "Check the network."}]
+    status["backup"] = {"target": "s3://vault/nightly", "interval_seconds": 3600, "last": None}
+    poll_now(page)
+    expect(rows(page, "Bucket backups")).to_contain_text(list(states))
+    expect(backups).to_contain_text("MetadataNone yet; every 1 h to s3://vault/nightly")
+    check_page(page, "overview-backups")
+
+    del status["notices"], status["backup"], status["bucket_backups"]  # As without a leader.
+    poll_now(page)
+    expect(backups).to_contain_text("MetadataUnknownBucketsUnknown")
+    expect(notices).to_have_count(0)
 
 
 def test_an_error_says_try_again_once(console_server, open_console):

@@ -244,9 +244,12 @@ def test_compact_now_lowers_the_file_count_without_a_reload(make_server, open_co
     page.keyboard.press("Enter")
     expect(page.get_by_role("dialog").get_by_role("alert")).to_contain_text("Minimum input files must be between 2")
     check_page(page, "table-policy")
+    type_into(page, "Daily points", "30")
     type_into(page, "Minimum input files", "4")
     page.keyboard.press("Enter")
     expect(rows_of(page, "Policy").filter(has_text="Minimum input files")).to_contain_text("4This table")
+    expect(rows_of(page, "Policy").filter(has_text=re.compile("(Daily|Monthly) points"))).to_contain_text(
+        ["30This table", "offDefault"])
     assert admin.policy(NAME)["policy"]["min_input_files"] == {"value": "4", "source": "table"}
     expect(page.get_by_role("group", name="Health")).to_have_text("Compaction due 12 files can be compacted into 3.")
     compaction = rows_of(page, "Schedule").first

@@ -41,7 +41,8 @@ HEALTHY = {"firn_objects_unreadable": 0, "firn_objects_below_full_redundancy": 0
            "firn_bucket_replication_stalled_buckets": 0, 'firn_table_jobs_total{outcome="changed"}': "0+1",
            'firn_table_jobs_total{outcome="failed"}': 9, "firn_table_load_failures_total": 9,
            "firn_table_queue_lag_seconds": 600, "firn_table_poll_failures_total": 9, "firn_audit_dropped_total": 9,
-           'firn_kms_requests_total{outcome="no_such_key"}': "0+1",
+           'firn_kms_requests_total{outcome="no_such_key"}': "0+1", "firn_metadata_backup_age_seconds": 25 * 3600,
+           "firn_bucket_backup_age_seconds": 25 * 3600, "firn_bucket_backup_lag_seconds": 4000,
            'firn_auth_rejections_total{reason="denied"}': "0+1"}
 # Changes to HEALTHY (None removes the metric, a string is a rising series), and the alerts that fire after two hours.
 FAULTS = [({}, []),
@@ -61,6 +62,12 @@ FAULTS = [({}, []),
           ({"firn_tier_needs_recovery": 1}, ["FirnTierNeedsRecovery"]),
           ({'firn_health_problems{code="backup_failed"}': 1, 'firn_health_problems{code="drive_out"}': 1},
            ["FirnNeedsAttention"]),
+          ({'firn_health_problems{code="backup_not_whole"}': 1}, ["FirnNeedsAttention"]),
+          *(({f'firn_health_problems{{code="bucket_backup_{code}"}}': 1}, ["FirnBucketBackupFailing"])
+            for code in ("failing", "lagging", "incomplete", "expiry")),
+          ({"firn_bucket_backup_lag_seconds": 3 * 3600}, ["FirnBucketBackupOld"]),
+          ({"firn_bucket_backup_age_seconds": 3 * 86400, "firn_bucket_backup_lag_seconds": 0}, ["FirnBucketBackupOld"]),
+          ({"firn_metadata_backup_age_seconds": 3 * 86400}, ["FirnMetadataBackupOld"]),
           ({"firn_event_lag_seconds": 600}, ["FirnEventsDelayed"]),
           ({"firn_site_lag_max_seconds": 1000}, ["FirnSiteLagging"]),
           ({"firn_site_reachable": 0, "firn_site_lag_max_seconds": None}, ["FirnSiteUnreachable"]),

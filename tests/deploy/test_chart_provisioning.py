@@ -37,7 +37,7 @@ def provision(tmp_path):
         (programs / name).symlink_to(shutil.which(name))
     (programs / "firn").symlink_to(find_binary("firn"))
 
-    def run(server, ca_file=None, **values):
+    def run(server, ca_file=None, existing_secrets=None, **values):
         values |= {"rootUser": server.access_key, "rootPassword": server.secret_key + "\n"}
         done = render_values(tmp_path, json.dumps(values))
         assert done.returncode == 0, done.stderr
@@ -47,7 +47,7 @@ def provision(tmp_path):
             (files / name).write_text(text)
         secrets = {each["metadata"]["name"]: each["data"] for each in documents if each["kind"] == "Secret"}
         secrets = {name: {key: base64.b64decode(value).decode() for key, value in data.items()}
-                   for name, data in secrets.items()}
+                   for name, data in secrets.items()} | (existing_secrets or {})
         (job,) = only(documents, "Job")["spec"]["template"]["spec"]["containers"]
         references = {each["name"]: each["valueFrom"]["secretKeyRef"] for each in job["env"] if "valueFrom" in each}
         variables = {name: secrets[each["name"]][each["key"]] for name, each in references.items()}
@@ -172,6 +172,50 @@ def test_statements_in_the_form_of_minios_chart_follow_minios_rules(make_server,
     assert ann.list_objects_v2(Bucket="lake", Prefix="a/")["KeyCount"] == 0  # AWS's rules would deny it.
     assert error_code(ann.list_objects_v2, Bucket="lake", Prefix="b/") == "AccessDenied"
     assert error_code(bob.list_objects_v2, Bucket="lake", Prefix="a/") == "AccessDenied"
+
+
+def test_a_bucket_backup_follows_its_values_and_never_replaces_a_target(make_server, provision, tmp_path):
+    authority = Authority(tmp_path / "authority")
+    certificate, key = authority.issue("server")
+    store = make_server("store", flags=["--tls-cert", str(certificate), "--tls-key", str(key)], scheme="https",
+                        ca_file=authority.file, credentials=("store-user", "a\"b'\\n:$(id)%s")).start()
+    for name in ("copy", "other"):
+        store.client().create_bucket(Bucket=name)
+    server = make_server().start()
+    secrets = {"store-keys": {"accessKey": store.access_key, "secretKey": store.secret_key + "\n"}}
+    backup = {"bucket": "lake", "url": store.endpoint, "targetBucket": "copy",
+              "caCertificates": authority.file.read_text(), "existingSecret": "{{ .Release.Name }}-keys"}
+
+    def apply(**changes):
+        return provision(server, existing_secrets=secrets, buckets=[{"name": "lake"}], bucketBackups=[backup | changes])
+
+    def settings():
+        (row,) = server.status()["bucket_backups"]
+        return [row[name] for name in ("target_bucket", "keep_days", "interval_seconds", "bandwidth")]
+
+    succeeded(apply())
+    assert settings() == ["copy", 30, 300, 0]
+    succeeded(apply(keep="90d", interval="1m", bandwidth=100_000_000))
+    assert settings() == ["copy", 90, 60, 100_000_000]
+    done, _ = apply(targetBucket="other")
+    assert done.returncode != 0 and "--replace" in done.stderr and "cannot add the backup of lake" in done.stderr
+    assert settings()[0] == "copy"
+
+
+def test_a_bucket_backups_values_stay_text_and_its_keys_are_no_arguments(make_server, provision, tmp_path):
+    recorder = tmp_path / "bin" / "firn"
+    recorder.unlink()
+    recorder.write_text('#!/bin/sh\nprintf "%s\\n" "$FIRN_REMOTE_ACCESS_KEY/$FIRN_REMOTE_SECRET_KEY" "$@"\n')
+    recorder.chmod(0o755)
+    server = make_server().start()
+    secrets = {"keys": {"accessKey": "ann", "secretKey": ODD_SECRET}}
+    done, _ = provision(server, existing_secrets=secrets, bucketBackups=[
+        {"bucket": "lake", "url": server.endpoint, "existingSecret": "keys", "region": "--replace"},
+        {"bucket": "logs", "url": server.endpoint, "roleArn": ODD_SECRET, "kmsKey": "{{ 1 }}", "virtualHost": True}])
+    assert done.stdout.splitlines() == [
+        f"ann/{ODD_SECRET}", "backup", "add", "lake", "--region=--replace", f"--url={server.endpoint}",
+        "/", "backup", "add", "logs", "--kms-key={{ 1 }}", f"--role-arn={ODD_SECRET}", f"--url={server.endpoint}",
+        "--virtual-host", "Done."], done.stderr
 
 
 def test_the_job_fails_with_the_servers_reason(make_server, provision):

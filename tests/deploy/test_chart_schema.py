@@ -17,6 +17,7 @@ from deploy.tools import tool
 pytestmark = pytest.mark.engines
 
 RELEASED = sorted(pathlib.Path(__file__).parent.glob("values-*.yaml"))
+BACKUP = "bucketBackups[0].bucket=lake,bucketBackups[0].url=https://backup.example.com"
 
 
 @pytest.mark.parametrize("values, message", [
@@ -50,6 +51,12 @@ RELEASED = sorted(pathlib.Path(__file__).parent.glob("values-*.yaml"))
     ("joins.releases={firn},joins.nodes={http://firn-0:9000}", "a pool needs the secrets"),
     ("buckets[0].name=firn", "the name firn is reserved"),
     ("buckets[0].name=lake,buckets[1].name=lake", "lake is listed twice"),
+    ("bucketBackups[0].bucket=lake,bucketBackups[0].existingSecret=s", "/bucketBackups/0"),
+    (BACKUP, "lake needs either existingSecret or roleArn"),
+    (f"{BACKUP},bucketBackups[0].existingSecret=s,bucketBackups[0].roleArn=r", "either existingSecret or roleArn"),
+    (f"{BACKUP},bucketBackups[0].roleArn=r,bucketBackups[0].replace=true", "'replace' not allowed"),
+    (f"{BACKUP},bucketBackups[0].roleArn=r,bucketBackups[0].keep=30", "/bucketBackups/0/keep"),
+    (f"{BACKUP},{BACKUP.replace('[0]', '[1]')}", "bucketBackups: lake is listed twice"),
     ("users[0].accessKey=spark,users[0].secretKey=long-enough,users[0].existingSecret=s", "has both")])
 def test_a_mistake_is_rejected_with_its_cause(values, message):
     done = render(f"--set={values},generateSecretsOffline=true")

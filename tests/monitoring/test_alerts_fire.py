@@ -8,7 +8,8 @@ from s3.test_restore_again import restore_and_start
 from s3.test_unreadable import flip_shards
 
 from harness import events, identities, prometheus, security_programs, site_proxy, sites, tiers
-from harness.bucket_replication import Link
+from harness.backups import Directory, await_backup
+from harness.bucket_replication import Link, admin
 from harness.catalog import Rest
 from harness.catalog_proxy import CatalogProxy
 from harness.certificates import Authority, openssl
@@ -304,6 +305,30 @@ def test_a_replication_target_rejects_a_version(start_server, make_server, watch
     denial = identities.deny("s3:PutObject", f"arn:aws:s3:::{link.destination}/*", Principal="*")
     link.remote_s3.put_bucket_policy(Bucket=link.destination, Policy=identities.as_document(denial))
     link.put("key")
+    watching.await_firing(expected)
+
+
+@fires("FirnBucketBackupFailing", "FirnBucketBackupOld")
+def test_the_target_of_a_bucket_backup_is_down_for_three_hours(start_server, make_server, clock, watch, expected):
+    server, store = start_server(environment=clock.environment), make_server("store").start()
+    store.client().create_bucket(Bucket="lake")
+    admin(server, store).text("backup", "add", "lake", "--url", store.endpoint, "--wait")
+    watching = watch(server)
+    store.kill()
+    server.client().put_object(Bucket="lake", Key="key", Body=b"rows")
+    clock.jump("+3h")
+    watching.await_firing(expected)
+
+
+@fires("FirnMetadataBackupOld")
+def test_metadata_backups_fail_for_three_days(start_server, clock, watch, tmp_path, expected):
+    target = Directory(tmp_path / "backups")
+    server = start_server(environment=clock.environment, prepare=lambda it: target.schedule(it, "6h"))
+    await_backup(server)
+    target.path.rename(tmp_path / "away")
+    target.path.write_text("not a directory")
+    watching = watch(server.restart())  # A process measures the age of its own backups without the wall clock.
+    clock.jump("+3d")
     watching.await_firing(expected)
 
 

@@ -12,6 +12,7 @@ from s3.test_restore_again import remove_metadata, restore
 from s3.test_temporary_sets import move_drives
 from s3.test_unreadable import flip_shards
 
+from harness.backups import Directory, await_backup
 from harness.cluster_faults import fill
 from harness.firn import Firn
 from harness.health import cleared, healthy, problems, raised
@@ -150,6 +151,22 @@ def test_a_volume_that_objects_have_nearly_filled_is_listed(on_small_volume, rng
     raised(server, "drive_nearly_full", "1")
     (volume / "other-data").unlink()
     cleared(server, "drive_nearly_full")
+
+
+def test_a_backup_that_lost_its_deleted_objects_to_a_full_volume_is_listed(on_small_volume, tmp_path):
+    server, volume = on_small_volume
+    server.flags = [*server.flags, "--reclaim-grace", "1"]
+    s3 = server.start().client()
+    s3.create_bucket(Bucket="lake")
+    s3.put_object(Bucket="lake", Key="key", Body=bytes(SIZE))
+    target = Directory(tmp_path / "backups")
+    await_backup(target.schedule(server, "6h").restart())
+    server.client().delete_object(Bucket="lake", Key="key")
+    fill(volume / "other-data")
+    raised(server, "drive_full")
+    raised(server, "backup_not_whole")
+    (volume / "other-data").unlink()
+    cleared(target.schedule(server, "1s").restart(), "backup_not_whole")
 
 
 def test_a_restore_is_listed_until_it_is_reconciled(own, tmp_path):

@@ -5,7 +5,7 @@ from s3.test_restore_again import restore_and_start
 
 from harness import deletion, events, sites, tiers
 from harness.backups import Directory, await_backup
-from harness.bucket_replication import Link
+from harness.bucket_replication import Link, admin
 from harness.catalog import Rest
 from harness.clocks import MINUTE, move_clock
 from harness.cluster import clock_of
@@ -14,7 +14,7 @@ from harness.encrypted_versions import master_keys
 from harness.firn import Firn
 from harness.health import cleared, healthy, problems, raised
 from harness.identities import allow, make_user
-from harness.lifecycle_rules import put_rules
+from harness.lifecycle_rules import put_rules, rule
 from harness.table_admin import AUTOMATIC, TableAdmin
 from harness.table_jobs import small_files
 from harness.tier_trial import FAST
@@ -220,3 +220,57 @@ def test_a_backup_that_is_gone_is_made_again(make_server, tmp_path):
     first = await_backup(server)
     (target.path / first).unlink()
     assert [await_backup(server.restart(), after=first)] == target.backups()
+
+
+@pytest.fixture
+def backed_up(make_server, clock):
+    """A server with the bucket "lake", the store that has its backup, and a function that repeats `backup add`."""
+    server, store = (make_server(name, environment=clock_of(clock)).start() for name in ("server", "store"))
+    for each in (server, store):
+        each.client().create_bucket(Bucket="lake")
+
+    def add(*flags):
+        admin(server, store).text("backup", "add", "lake", "--url", store.endpoint, "--interval", "1s", *flags)
+
+    add("--wait")
+    healthy(server)
+    return server, store, add
+
+
+def test_a_bucket_backup_is_listed_while_its_target_is_down(backed_up):
+    server, store, _ = backed_up
+    store.kill()
+    server.client().put_object(Bucket="lake", Key="key", Body=b"rows")
+    raised(server, "bucket_backup_failing", "lake")
+    store.start()
+    cleared(server, "bucket_backup_failing")
+
+
+def test_a_bucket_backup_is_listed_while_it_is_too_slow(backed_up, clock):
+    server, store, add = backed_up
+    add("--bandwidth", "64KiB", "--wait")
+    # Both offsets are within the 15 minutes that a signature tolerates.
+    move_clock(clock, -10 * MINUTE, server, store)
+    server.client().put_object(Bucket="lake", Key="key", Body=bytes(16 << 20))
+    move_clock(clock, 10 * MINUTE, server, store)
+    raised(server, "bucket_backup_lagging", "lake")
+    add()
+    cleared(server, "bucket_backup_lagging")
+
+
+def test_a_bucket_backup_is_listed_while_it_skips_an_object(backed_up):
+    server, _, _ = backed_up
+    server.client().put_object(Bucket="lake", Key=".firn-backup/mine", Body=b"rows")
+    assert ".firn-backup/mine" in raised(server, "bucket_backup_incomplete", "lake")["message"]
+    server.client().delete_object(Bucket="lake", Key=".firn-backup/mine")
+    cleared(server, "bucket_backup_incomplete")
+
+
+def test_a_bucket_backup_is_listed_while_its_target_keeps_old_versions_for_ever(backed_up):
+    server, store, add = backed_up
+    put_rules(store.client(), "lake", rule("uploads", AbortIncompleteMultipartUpload={"DaysAfterInitiation": 7}))
+    add()
+    raised(server, "bucket_backup_expiry", "lake")
+    put_rules(store.client(), "lake", rule("versions", NoncurrentVersionExpiration={"NoncurrentDays": 30}))
+    add()
+    cleared(server, "bucket_backup_expiry")

@@ -46,7 +46,7 @@ existingSecret: ""
 # Lets `helm template` generate secrets. Each rendering has new ones, so apply only the first.
 generateSecretsOffline: false
 
-# A Job applies these three lists after each installation, upgrade and rollback. Removing an entry deletes nothing.
+# A Job applies these four lists after each installation, upgrade and rollback. Removing an entry deletes nothing.
 buckets: []
 # - name: lake
 #   versioning: true
@@ -57,6 +57,10 @@ users: []
 # - accessKey: spark  # Its secret key is generated, unless secretKey or existingSecret is set.
 #   policy: read-reports
 #   grants: [{level: write, target: lake/sales}]
+bucketBackups: []
+# - bucket: lake  # With its catalog, to another S3 store: docs/bucket-backups.md.
+#   url: https://backup.example.com
+#   existingSecret: lake-backup  # Has the keys accessKey and secretKey. Or set roleArn.
 
 # Scheduled metadata backups: docs/operations/backups.md.
 backup:

@@ -1,12 +1,20 @@
 import { Stack, Text } from "@mantine/core";
 
 import { capitalize, ManualLink, Notice, plural, Time, UserText } from "../shared";
-import type { Problem } from "./status";
+import type { Advice, Problem } from "./status";
 
 const problemsShownMax = 5;
 
 export function toneOf({ severity }: Problem) {
   return severity === "critical" ? "bad" : "warning";
+}
+
+function CodeLink({ code }: { code: string }) {
+  return (
+    <ManualLink page="operations/health.md" section={code}>
+      <UserText text={code} mono />
+    </ManualLink>
+  );
 }
 
 function ProblemNotice({ problem }: { problem: Problem }) {
@@ -15,10 +23,7 @@ function ProblemNotice({ problem }: { problem: Problem }) {
     <Notice tone={toneOf(problem)} title={<UserText text={message} />}>
       <UserText text={remedy} />
       <Text size="xs" mt={2}>
-        {capitalize(severity)}, since <Time ms={Date.parse(since)} /> ·{" "}
-        <ManualLink page="operations/health.md" section={code}>
-          <UserText text={code} mono />
-        </ManualLink>
+        {capitalize(severity)}, since <Time ms={Date.parse(since)} /> · <CodeLink code={code} />
       </Text>
     </Notice>
   );
@@ -44,6 +49,22 @@ export function Health({ problems }: { problems: Problem[] | undefined }) {
           </Stack>
         </details>
       )}
+    </Stack>
+  );
+}
+
+export function Notices({ notices }: { notices: Advice[] | undefined }) {
+  if (!notices?.length) return null;
+  return (
+    <Stack component="section" aria-label="Notices" gap="xs">
+      {notices.map(({ code, message, remedy }) => (
+        <Notice key={code} tone="info" title={<UserText text={message} />}>
+          <UserText text={remedy} />
+          <Text size="xs" mt={2}>
+            Notice · <CodeLink code={code} />
+          </Text>
+        </Notice>
+      ))}
     </Stack>
   );
 }

@@ -1,9 +1,10 @@
 import { SimpleGrid, Text } from "@mantine/core";
 
 import { isDenied, PageHeader, PanelGrid, QueryState } from "../shared";
+import { Backups } from "./Backups";
 import { Connect } from "./Connect";
 import { Drives, Nodes } from "./Hardware";
-import { Health } from "./Health";
+import { Health, Notices } from "./Health";
 import { Jobs, useJobs } from "./Jobs";
 import { Recovery } from "./Recovery";
 import { Sites } from "./Sites";
@@ -34,9 +35,13 @@ function Sections() {
         <>
           {/* An old "all is well" must not stay on the screen while the server is down. */}
           {!statusQuery.error && <Health problems={withoutConsequences(status.problems)} />}
+          <Notices notices={status.notices} />
           <Totals status={status} usage={usage} />
           <PanelGrid columnWidthMin={440}>
-            <Tables />
+            <SimpleGrid cols={1} spacing={16} miw={0}>
+              <Tables />
+              <Backups status={status} />
+            </SimpleGrid>
             <SimpleGrid cols={1} spacing={16} miw={0}>
               <Connect />
               <Sites isPaired={!!status.site} />

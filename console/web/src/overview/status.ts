@@ -53,6 +53,28 @@ export function withoutConsequences(problems: Problem[] | undefined) {
   return problems?.filter((problem) => !problem.caused_by || problem.severity === "critical");
 }
 
+/** Advice about a setting. It is not a problem. */
+export type Advice = Pick<Problem, "code" | "message" | "remedy">;
+
+export interface MetadataBackup {
+  target: string;
+  interval_seconds: number;
+  last: { age_seconds: number } | null;
+}
+
+export interface BucketBackup {
+  bucket: string;
+  newest_point: string | null;
+  lag_seconds: number;
+  /** False during the first copy. */
+  complete: boolean;
+  /** Null unless Firn is comparing the bucket with its target. */
+  compared_objects: number | null;
+  skipped_objects: number;
+  expiry_problem: string;
+  last_error: string;
+}
+
 export interface OwnSite {
   name: string;
   role: "writer" | "replica" | "mixed";
@@ -92,6 +114,11 @@ export interface Growth {
 export interface Status {
   /** Critical entries first. Behind a load balancer, a node of release 0.2.0 may respond without the list. */
   problems?: Problem[];
+  /** Missing without a metadata leader, as are the next two. */
+  notices?: Advice[];
+  bucket_backups?: BucketBackup[];
+  /** Only if metadata backups are scheduled. */
+  backup?: MetadataBackup;
   /** Only if the store is paired with other sites. */
   site?: OwnSite;
   erasure: string;

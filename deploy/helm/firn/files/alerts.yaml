@@ -119,12 +119,39 @@ groups:
       - alert: FirnNeedsAttention
         expr: >-
           max by (namespace, job, code)
-          (firn_health_problems{code=~"backup_failed|backup_overdue|deletion_paused|key_unusable|metadata_full|versions_missing"}) > 0
+          (firn_health_problems{code=~"backup_failed|backup_not_whole|backup_overdue|deletion_paused|key_unusable|metadata_full|versions_missing"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "The health list has the entry {{ $labels.code }}"
           description: Run firn status to see the cause and the remedy.
+      - alert: FirnBucketBackupFailing
+        expr: >-
+          max by (namespace, job, code)
+          (firn_health_problems{code=~"bucket_backup_(expiry|failing|incomplete|lagging)"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} bucket backups have the health entry {{ $labels.code }}"
+          description: Run firn status to see the buckets, the cause and the remedy.
+      # A change waits for --interval, which is at most an hour. An idle bucket gets a point about every 20 hours.
+      - alert: FirnBucketBackupOld
+        expr: >-
+          max by (namespace, job, bucket) (firn_bucket_backup_lag_seconds) > 2 * 3600
+          or max by (namespace, job, bucket) (firn_bucket_backup_age_seconds) > 2 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of bucket {{ $labels.bucket }} is {{ $value | humanizeDuration }} behind"
+          description: A restore would lose the changes since its newest point. Run firn backup list to see its state.
+      # Raise the threshold if --backup-interval is longer than a day.
+      - alert: FirnMetadataBackupOld
+        expr: max by (namespace, job) (firn_metadata_backup_age_seconds) > 2 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "No metadata backup has succeeded for {{ $value | humanizeDuration }}"
+          description: Run firn status to see the cause.
       - alert: FirnEventsDelayed
         expr: max by (namespace, job, target) (firn_event_lag_seconds) > 300
         for: 5m

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Applies the chart's buckets, policies and users. It can be repeated, and needs only firn, curl and sleep.
+# Applies the chart's buckets, policies, users and bucket backups. It can be repeated, and needs only firn, curl and sleep.
 # plan.sh, which the chart writes beside this file, calls the functions below.
 # Variables: FIRN_ENDPOINT, FIRN_ROOT_USER, FIRN_ROOT_PASSWORD, and optionally CA_FILE.
 set -eu
@@ -14,11 +14,15 @@ fail() {
   exit 1
 }
 
-# Prints $1 for use between double quotes in JSON or in a curl configuration.
 # Like firnd, it drops surrounding white space, such as the newline at the end of a Secret that was made from a file.
-escaped() {
+trimmed() {
   rest=${1#"${1%%[![:space:]]*}"}
-  rest=${rest%"${rest##*[![:space:]]}"}
+  printf %s "${rest%"${rest##*[![:space:]]}"}"
+}
+
+# Prints $1, trimmed, for use between double quotes in JSON or in a curl configuration.
+escaped() {
+  rest=$(trimmed "$1")
   while [ -n "$rest" ]; do
     character=${rest%"${rest#?}"}
     rest=${rest#?}
@@ -108,6 +112,22 @@ put_user() {
   : >"$scratch/user.zip"
   echo "Stored the user $user."
 }
+
+# add_backup BUCKET ACCESS_KEY SECRET_KEY CA_CERTIFICATES FLAG...
+# The keys stay out of the process list. It never passes --replace: an empty bucket would then replace its own backup.
+add_backup() (
+  bucket=$1
+  FIRN_REMOTE_ACCESS_KEY=$(trimmed "$2")
+  FIRN_REMOTE_SECRET_KEY=$(trimmed "$3")
+  export FIRN_REMOTE_ACCESS_KEY FIRN_REMOTE_SECRET_KEY
+  certificates=$4
+  shift 4
+  if [ -n "$certificates" ]; then
+    printf '%s\n' "$certificates" >"$scratch/remote-ca.pem"
+    set -- "$@" --remote-ca-file "$scratch/remote-ca.pem"
+  fi
+  firn_at_server backup add "$bucket" "$@" || fail "cannot add the backup of $bucket"
+)
 
 # The CA's file is empty for a public CA, and until a certificate manager has written the Secret.
 is_ready() {

@@ -80,11 +80,20 @@ put_user {{ $name }} "$SECRET_KEY_{{ $index }}" {{ eq (toString .enabled) "false
 firn_at_server grant --user {{ $name }}{{ with .prefix }} --prefix={{ include "firn.shellWord" . }}{{ end }} {{ include "firn.shellWord" .level }} {{ include "firn.shellWord" .target }}
 {{- end }}
 {{- end }}
+{{- $flags := dict "url" "url" "targetBucket" "bucket" "keep" "keep" "interval" "interval" "bandwidth" "bandwidth" "region" "region" "kmsKey" "kms-key" "proxy" "proxy" "roleArn" "role-arn" }}
+{{- range $index, $backup := .Values.bucketBackups }}
+{{- $keys := .existingSecret | empty | ternary "'' ''" (printf `"$BACKUP_ACCESS_KEY_%d" "$BACKUP_SECRET_KEY_%d"` $index $index) }}
+add_backup {{ include "firn.shellWord" .bucket }} {{ $keys }} {{ .caCertificates | default "" | include "firn.shellWord" }}
+{{- range $field, $flag := $flags }}
+{{- with include "firn.text" (list $field (get $backup $field)) }} --{{ $flag }}={{ include "firn.shellWord" . }}{{ end }}
+{{- end }}
+{{- if .virtualHost }} --virtual-host{{ end }}
+{{- end }}
 {{ end -}}
 
 {{/* Two entries with one name would overwrite each other. */}}
 {{- define "firn.checkUniqueNames" -}}
-{{- range $list, $field := dict "buckets" "name" "policies" "name" "users" "accessKey" -}}
+{{- range $list, $field := dict "buckets" "name" "policies" "name" "users" "accessKey" "bucketBackups" "bucket" -}}
 {{- $seen := dict -}}
 {{- range get $.Values $list | default list -}}
 {{- $name := get . $field -}}

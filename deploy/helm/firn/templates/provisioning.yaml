@@ -1,9 +1,12 @@
-{{- /* The Job that applies `buckets`, `policies` and `users`. */}}
+{{- /* The Job that applies `buckets`, `policies`, `users` and `bucketBackups`. */}}
 {{- include "firn.checkUniqueNames" . }}
 {{- range .Values.buckets }}
 {{- if has .name (list "firn" "minio") }}{{ fail (printf "buckets: the name %s is reserved" .name) }}{{ end }}
 {{- end }}
-{{- if and (or .Values.buckets .Values.policies .Values.users) (not .Values.maintenance) }}
+{{- range .Values.bucketBackups }}
+{{- if eq (empty .existingSecret) (empty .roleArn) }}{{ fail (printf "bucketBackups: %s needs either existingSecret or roleArn" .bucket) }}{{ end }}
+{{- end }}
+{{- if and (or .Values.buckets .Values.policies .Values.users .Values.bucketBackups) (not .Values.maintenance) }}
 {{- $fullname := include "firn.fullname" . }}
 {{- $name := print $fullname "-provision" }}
 apiVersion: v1
@@ -22,6 +25,12 @@ data:
 {{- $source = dict "name" (tpl .existingSecret $) "key" (.existingSecretKey | default "secretKey") }}
 {{- end }}
 {{- $secretKeys = append $secretKeys (set $source "variable" (printf "SECRET_KEY_%d" $index)) }}
+{{- end }}
+{{- range $index, $backup := .Values.bucketBackups }}
+{{- with .existingSecret }}
+{{- $secretKeys = append $secretKeys (dict "name" (tpl . $) "key" "accessKey" "variable" (printf "BACKUP_ACCESS_KEY_%d" $index)) }}
+{{- $secretKeys = append $secretKeys (dict "name" (tpl . $) "key" "secretKey" "variable" (printf "BACKUP_SECRET_KEY_%d" $index)) }}
+{{- end }}
 {{- end }}
 {{- /* A mesh may require its sidecar here. A native sidecar ends with the Job. */}}
 {{- $mesh := dict }}

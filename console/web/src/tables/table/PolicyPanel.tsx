@@ -94,6 +94,18 @@ const SETTINGS: Setting[] = [
   },
   { name: "restore_points", label: "Restore points", help: "Beyond the limit, keeps one snapshot an hour as a tag." },
   {
+    name: "daily_points",
+    label: "Daily points",
+    help: "Expiry keeps the table's state at the end of this many days, or off.",
+    example: "30",
+  },
+  {
+    name: "monthly_points",
+    label: "Monthly points",
+    help: "Expiry keeps the table's state at the end of this many months, or off.",
+    example: "12",
+  },
+  {
     name: "trash_retention",
     label: "Trash retention",
     help: "Files in the trash are deleted after this time.",
@@ -144,6 +156,12 @@ const SOURCES: Record<string, string> = {
 
 /** The settings whose changes can make the table lose snapshots or files. */
 const REMOVING = /^(managed|expire|orphans|trash_retention|delete_versions|exclusive_location|extra_location)/;
+
+/** Fewer daily or monthly points release snapshots, and so does "off". */
+function canRemove(policy: Policy, name: string, value: string): boolean {
+  if (/^(daily|monthly)_points$/.test(name)) return Number(policy[name]?.value) > (Number(value) || 0);
+  return REMOVING.test(name) && value !== "off";
+}
 
 function SettingInput(props: { setting: Setting; policy: Policy; value: string; onChange: (value: string) => void }) {
   const { setting, policy, value, onChange } = props;
@@ -200,7 +218,7 @@ function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Po
           />
         ))}
       </SimpleGrid>
-      {changes.some(([name, value]) => REMOVING.test(name) && value !== "off") && (
+      {changes.some(([name, value]) => canRemove(policy, name, value)) && (
         <Notice tone="warning">
           Firn may remove snapshots or files soon after you save. Queries cannot read an expired snapshot.
         </Notice>
