@@ -43,9 +43,10 @@ Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup
   const auto schedule = co_await backups.status();
   if (const auto known = schedule.value_or(std::nullopt)) status["backup"] = backups.describe(*known);
   if (auto rows = co_await describe_bucket_backups(bucket_backups)) status["bucket_backups"] = *std::move(rows);
-  boost::json::array& notices = status["notices"].emplace_array();
+  // With `notices` and without `backup`, clients show the metadata backup as off.
+  if (schedule) status["notices"].emplace_array();
   if (schedule && !*schedule && node.cluster() != nullptr) {
-    notices.push_back(boost::json::object{
+    status["notices"].as_array().push_back(boost::json::object{
         {"code", "backup_off"},
         {"message", "No metadata backup is scheduled. Without its metadata, the drives are unreadable."},
         {"remedy", "Start every node with --backup-target."}});

@@ -8,7 +8,7 @@ import types
 import uuid
 
 from harness.bucket_replication import admin
-from harness.identities import allow, document
+from harness.identities import allow, deny, document
 from harness.sites import eventually
 
 OWN = ".firn-backup/"
@@ -19,7 +19,8 @@ NARROW_ACTIONS = ["s3:ListBucket", "s3:ListBucketVersions", "s3:ListBucketMultip
 
 
 def narrow_policy(bucket):
-    return document(allow(NARROW_ACTIONS, [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"]))
+    resources = [f"arn:aws:s3:::{bucket}", f"arn:aws:s3:::{bucket}/*"]
+    return document(allow(NARROW_ACTIONS, resources), deny(["s3:DeleteObjectVersion"], resources))
 
 
 def expiry(days):

@@ -104,8 +104,8 @@ Task<Warnings> admit_target(objects::Store& store, const metadata::Bucket& bucke
   if (probed.target.local) co_return denial("The target is a bucket of this Firn, and would be lost with it.");
   if (probed.warning.empty()) {
     warnings.emplace_back(
-        "The key can delete versions at the target, so a thief could destroy the backup. Withdraw its right "
-        "s3:DeleteObjectVersion.");
+        "The key can delete versions at the target, so a thief could destroy the backup. Add a Deny of "
+        "s3:DeleteObjectVersion to its policy.");
   }
   CO_TRY(co_await settle_expiry(destination, settings.keep_days, warnings));
   if (settings.target.bucket != bucket.name) {
