@@ -93,7 +93,13 @@ Task<boost::json::object> survey_recovery(Node& node) {
 
 Task<boost::json::object> begin_recovery(const RouteRequest& request, Node& node) {
   CO_TRY_LET(RecoveryMark mark, requested_mark(request));
-  mark.replaces_metadata = node.opened_metadata() != nullptr && node.opened_metadata()->status().last_index > 0;
+  if (mark.role == RecoveryMark::Role::restore) {
+    metadata::Node* const former = node.opened_metadata();
+    // A node of a cluster also runs with empty metadata.
+    mark.is_undoable = former != nullptr && (node.cluster() == nullptr || former->status().last_index > 0);
+  }
+  // The leader stops waiting for a silent node, so the node that can undo must not be the only one to keep extents.
+  if (mark.role == RecoveryMark::Role::rejoin) mark.is_undoable = request.http.parameter("undoable") == "true";
   const bool replaces = mark.role == RecoveryMark::Role::restore || mark.role == RecoveryMark::Role::undo;
   if (!replaces && (node.cluster() == nullptr || has_metadata_leader(node))) {
     co_return denial("This node's metadata has a leader, so only a backup can replace it.");

@@ -153,7 +153,7 @@ Result<> Node::open_in_order() {
   opened_metadata_ = metadata_.get();
   const auto mark = RecoveryFiles(options_.drives).read_mark();
   state_.set_keeps_orphans(mark && mark->has_recovered());
-  state_.set_keeps_freed(mark && mark->can_undo());
+  state_.set_keeps_freed(mark && mark->keeps_freed());
   make_services();
   if (peers_) {
     if (auto done = peers_->share_drives(); !done) return done;

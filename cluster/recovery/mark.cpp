@@ -34,8 +34,8 @@ std::string encode(const RecoveryMark& mark) {
                          {"accepted_ms", mark.accepted_ms},
                          {"backup", mark.backup},
                          {"failure", mark.failure},
-                         {"replaces_metadata", mark.replaces_metadata},
-                         {"undone_plan", mark.undone_plan}});
+                         {"is_undoable", mark.is_undoable},
+                         {"earlier_plan", mark.earlier_plan}});
 }
 
 Result<RecoveryMark> decode_recovery_mark(std::string_view text) {
@@ -48,11 +48,11 @@ Result<RecoveryMark> decode_recovery_mark(std::string_view text) {
                     .accepted_ms = static_cast<UnixMs>(fields.number("accepted_ms", INT64_MAX)),
                     .backup = fields.text("backup"),
                     .failure = fields.text("failure")};
-  if (fields.has("replaces_metadata")) mark.replaces_metadata = fields.flag("replaces_metadata");
-  if (fields.has("undone_plan")) mark.undone_plan = fields.text("undone_plan");
+  if (fields.has("is_undoable")) mark.is_undoable = fields.flag("is_undoable");
+  if (fields.has("earlier_plan")) mark.earlier_plan = fields.text("earlier_plan");
   if (!is_plan_id(mark.plan)) fields.fail("plan");
-  const bool names_plan = mark.role == RecoveryMark::Role::undo || !mark.undone_plan.empty();
-  if (names_plan && !is_plan_id(mark.undone_plan)) fields.fail("undone_plan");
+  const bool names_plan = mark.role == RecoveryMark::Role::undo || !mark.earlier_plan.empty();
+  if (names_plan && !is_plan_id(mark.earlier_plan)) fields.fail("earlier_plan");
   TRY(check_fields(fields));
   return mark;
 }

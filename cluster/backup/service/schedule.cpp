@@ -200,8 +200,9 @@ Task<> Schedule::upload(Pass& pass, std::uint64_t number) {
   const milliseconds lifetime = std::max<milliseconds>(kHoldMin, 2 * interval_);
   if (level >= kLevelOfHolds) CO_TRY(co_await objects::open_hold(metadata, name.id, wall_now() + lifetime.count()));
   const Result<File> snapshot = co_await workspace_.snapshot();
-  CO_TRY(co_await (snapshot ? objects::close_hold(metadata, name.id) : end_other_holds(pass.ledger)));
+  if (!snapshot) CO_TRY(co_await end_other_holds(pass.ledger, name.id));
   CO_TRY(snapshot);
+  CO_TRY(co_await objects::close_hold(metadata, name.id));
   pass.ledger.number = number;
   pass.ledger.pending = name.text();
   CO_TRY(co_await save(pass));
@@ -237,15 +238,18 @@ Task<> Schedule::finish_pending(Pass& pass, bool is_uploaded) {
   co_return Unit{};
 }
 
-// Without a last backup, as after a restore or a change of the target, an earlier one may still be the newest.
-Task<> Schedule::end_other_holds(const Ledger& ledger) {
+// Without a last backup, as after a restore or a change of the target, any hold but those of failed attempts
+// may belong to the newest backup. A restored backup contains its own hold, and that of the backup before it.
+Task<> Schedule::end_other_holds(const Ledger& ledger, std::string failed_id) {
   metadata::Client& metadata = workspace_.node().metadata;
   std::vector<std::string> kept;
   if (const auto last = parse_name(ledger.last)) {
     kept.push_back(last->id);
   } else {
     CO_TRY_LET(const objects::BackupHolds holds, co_await objects::read_active_holds(metadata, wall_now()));
-    if (!holds.empty()) kept.push_back(holds.front().backup);
+    for (const objects::BackupHold& hold : holds) {
+      if (hold.backup != failed_id && !has_id(ledger.abandoned, hold.backup)) kept.push_back(hold.backup);
+    }
   }
   co_return co_await objects::retain_holds(metadata, std::move(kept));
 }

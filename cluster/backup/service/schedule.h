@@ -48,7 +48,7 @@ class Schedule {
   Task<> upload(Pass& pass, std::uint64_t number);
   Task<> finish_pending(Pass& pass, bool is_uploaded);
   Task<> prune(Pass& pass);
-  Task<> end_other_holds(const Ledger& ledger);
+  Task<> end_other_holds(const Ledger& ledger, std::string failed_id = {});
   Task<> mark_released(const Ledger& ledger);
 
   Workspace& workspace_;

@@ -85,10 +85,9 @@ Result<> RecoveryFiles::accept(RecoveryMark mark) const {
     }
     if (mark.backup.empty()) return denial("No drive of this node has the backup. Run `firn recover` on this node.");
   }
-  if (mark.role == RecoveryMark::Role::undo) {
-    const auto last = read_mark();
-    if (!last || !last->can_undo()) return denial("This node has no metadata that a restore has set aside.");
-    mark.undone_plan = last->plan;
+  if (const auto last = read_mark()) mark.earlier_plan = last->undoable_plan();
+  if (mark.role == RecoveryMark::Role::undo && mark.earlier_plan.empty()) {
+    return denial("This node has no metadata that a restore has set aside.");
   }
   if (const auto stored = find_mark()) return replace_file(stored->file, encode(mark));
   TRY_LET(const std::filesystem::path drive, roomiest_drive());
@@ -125,7 +124,7 @@ Result<> RecoveryFiles::rename_on_drives(const std::string& from, const std::str
 
 // The drives have seen newer epochs and leases since, so the former metadata returns as a recovery of its own.
 Result<> RecoveryFiles::undo(StoredMark& stored, const RestoredNode& node) const {
-  const std::string former = aside_name(stored.mark.undone_plan);
+  const std::string former = aside_name(stored.mark.earlier_plan);
   TRY(rename_on_drives(former, "meta"));
   if (node.node.value != 0) {
     TRY(force_membership(drives_, true));
@@ -164,7 +163,7 @@ Result<> RecoveryFiles::revert(StoredMark& stored) const {
   if (stored.mark.phase == MarkPhase::accepted) return enter(stored, MarkPhase::failed);
   if (stored.mark.phase == MarkPhase::set_aside) {
     if (stored.mark.role == RecoveryMark::Role::undo)
-      TRY(rename_on_drives("meta", aside_name(stored.mark.undone_plan)));
+      TRY(rename_on_drives("meta", aside_name(stored.mark.earlier_plan)));
     TRY(remove_partial_metadata());
   }
   TRY(enter(stored, MarkPhase::reverting));

@@ -148,7 +148,7 @@ Result<> begin_plan(const AdminClient& server, const Survey& survey, const Recov
       return local.files().accept({.plan = id,
                                    .role = server::RecoveryMark::Role::restore,
                                    .accepted_ms = system_clock_source().now_unix_ms(),
-                                   .replaces_metadata = local.has_metadata()});
+                                   .is_undoable = local.has_metadata()});
     }
   }
   const char* const role = restores ? "restore" : plan.kind == RecoveryPlan::Kind::undo ? "undo" : "force";

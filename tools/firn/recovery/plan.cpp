@@ -17,8 +17,8 @@ namespace {
 using PlanKind = RecoveryPlan::Kind;
 
 constexpr std::string_view kHeldBackup =
-    "Objects that were overwritten or deleted since then return, because the drives have kept their data. That data\n"
-    "is not repaired or moved, so some may be unreadable if drives were replaced or drained in between.";
+    "Objects that were overwritten or deleted since then return, because the drives have kept their data.\n"
+    "That data is not repaired, so some may be unreadable if several drives were replaced in between.";
 constexpr std::string_view kReleasedBackup =
     "DESTROYS the objects that were overwritten since then: the new version is lost, and the old one is unreadable.\n"
     "Deleted objects return unreadable too. The drives keep the data of only the newest scheduled backup.";

@@ -37,13 +37,16 @@ Result<std::string> advance_nodes(const AdminClient& server, const std::string& 
   }
   const SurveyedNode* const led = find_led_node(survey);
   if (led == nullptr) return std::string("Waiting for a leader");
+  const auto can_undo = [led](const SurveyedNode& node) { return node.can_undo && node.history == led->history; };
+  const char* const undoable = std::ranges::any_of(survey, can_undo) ? "true" : "false";
   std::string awaited;
   for (const SurveyedNode& node : survey) {
     if (!node.responds() || (node.is_ready && node.history == led->history)) continue;
     awaited = "Waiting for " + node.name() + " to join";
     // A node that restarts meanwhile is asked again.
-    if (is_stale(node, *led))
-      (void)client_of(server, node).call("POST", "recovery", {{"plan", plan}, {"role", "rejoin"}});
+    if (!is_stale(node, *led)) continue;
+    (void)client_of(server, node)
+        .call("POST", "recovery", {{"plan", plan}, {"role", "rejoin"}, {"undoable", undoable}});
   }
   return awaited;
 }

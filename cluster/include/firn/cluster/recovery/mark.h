@@ -23,17 +23,23 @@ struct RecoveryMark {
   Role role = Role::force;
   Phase phase = Phase::accepted;
   UnixMs accepted_ms = 0;
-  std::string backup;              ///< A path.
-  std::string failure;             ///< From Phase::reverting on.
-  bool replaces_metadata = false;  ///< The node had metadata when the plan was accepted.
-  std::string undone_plan = {};    ///< The plan that this one takes back.
+  std::string backup;   ///< A path.
+  std::string failure;  ///< From Phase::reverting on.
+  /// A restore on a node that had metadata, or a rejoin after one.
+  bool is_undoable = false;
+  std::string earlier_plan = {};  ///< The `undoable_plan` of the mark that this one has replaced.
 
   bool is_pending() const { return phase < Phase::failed; }
-  /// The node's metadata comes from a recovery. After an undo that has failed, that is the earlier one.
-  bool has_recovered() const { return phase == Phase::done || (phase == Phase::failed && !undone_plan.empty()); }
-  bool can_undo() const {
-    return phase == Phase::done && replaces_metadata && (role == Role::restore || role == Role::undo);
+  /// The restore that this node can undo, or empty. A plan that has failed leaves the earlier one in force.
+  std::string undoable_plan() const {
+    if (phase != Phase::done) return earlier_plan;
+    return role == Role::restore && is_undoable ? plan : std::string();
   }
+  bool can_undo() const { return !is_pending() && !undoable_plan().empty(); }
+  /// The node's metadata comes from a recovery that is not finished.
+  bool has_recovered() const { return phase == Phase::done || can_undo(); }
+  /// Whether an undo, by this node or another, would need the extents that are freed now.
+  bool keeps_freed() const { return can_undo() || (phase == Phase::done && is_undoable); }
 };
 
 std::string_view to_string(RecoveryMark::Role role);
