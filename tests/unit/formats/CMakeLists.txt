@@ -15,7 +15,7 @@ firn_test(formats_test OWN_BINARY
   SOURCES describe.cpp describe.h encoding_test.cpp facts.cpp facts.h formats_test.cpp metadata_samples.cpp
     samples.cpp samples.h ${product}
   SUPPORT metadata_typed_state temp_directory
-  PRIVATE_OF events gateway iceberg_pins iceberg_remote iceberg_scheduler iceberg_tasks identity kms lifecycle_rules metadata
-    metadata_transport push_rules replication tier_mover volume volume_wire)
+  PRIVATE_OF bucket_backup events gateway iceberg_pins iceberg_remote iceberg_scheduler iceberg_tasks identity kms lifecycle_rules maintenance
+    metadata metadata_transport push_rules replication tier_mover volume volume_wire)
 target_include_directories(formats_test PRIVATE .)
 add_dependencies(formats_test product_formats)
