@@ -104,10 +104,11 @@ class AgeGauges {
 }  // namespace
 
 struct Backups::State {
-  State(Runtime& given_runtime, objects::Store& given_store)
+  State(Runtime& given_runtime, objects::Store& given_store, const jobs::Brake& given_brake)
       : runtime(given_runtime),
         store(given_store),
-        dispatcher(runtime.io(0), store.metadata(), {runtime, store, steps}) {}
+        brake(given_brake),
+        dispatcher(runtime.io(0), store.metadata(), {runtime, store, brake, steps}) {}
 
   Task<jobs::Outcome> wake_idle_backups() {
     CO_TRY_LET(const auto entries, co_await kRegistry.list(store.metadata()));
@@ -122,12 +123,14 @@ struct Backups::State {
 
   Runtime& runtime;
   objects::Store& store;
+  const jobs::Brake& brake;
   Budget steps{BackupDelivery::kStepsAtOnce};
   changelog::Dispatcher<BackupDelivery> dispatcher;
   std::map<std::string, AgeGauges> gauges;
 };
 
-Backups::Backups(Runtime& runtime, objects::Store& store) : state_(std::make_unique<State>(runtime, store)) {}
+Backups::Backups(Runtime& runtime, objects::Store& store, const jobs::Brake& brake)
+    : state_(std::make_unique<State>(runtime, store, brake)) {}
 
 Backups::~Backups() = default;
 
@@ -196,6 +199,7 @@ Task<std::vector<Status>> Backups::list() {
     if (const auto settings = kRegistry.decode<Settings>(entry)) {
       status.settings = *settings;
       CO_TRY(co_await read_progress(state_->store.metadata(), *settings, status));
+      if (state_->brake.is_paused()) status.error = "it waits until the deletion pause ends";
     } else {
       status.error = importing::describe(settings.error());
     }

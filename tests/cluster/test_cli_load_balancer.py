@@ -70,6 +70,14 @@ SCRIPTS = {
         metadata backup s3://backups/firn --url {remote} => Wrote
         metadata list-backups s3://backups/firn --url {remote} => .backup
     """,
+    "bucket-backups": """
+        bucket create plain
+        backup add plain --url {remote} --wait => newest point
+        backup list => plain
+        backup verify plain --deep => The point is whole.
+        backup restore plain => Restored.
+        backup remove plain
+    """,
     "buckets": """
         bucket create media --versioning
         bucket list => media
@@ -261,7 +269,7 @@ def site(request, tmp_path_factory, private_ca, slapd):
 def remote(tmp_path_factory):
     server = FirnServer(tmp_path_factory.mktemp("remote")).start()
     s3 = server.client()
-    for bucket in ("backups", "cold", "copies", "small", "large"):
+    for bucket in ("backups", "plain", "cold", "copies", "small", "large"):
         s3.create_bucket(Bucket=bucket)
     s3.put_bucket_versioning(Bucket="copies", VersioningConfiguration={"Status": "Enabled"})
     s3.put_object(Bucket="small", Key="k", Body=b"body")
@@ -296,7 +304,7 @@ def test_a_node_does_not_execute_a_request_for_another(site):
     assert first.get("/firn/admin/v1/jobs/fsck").body == before
 
 
-@pytest.mark.parametrize("script", ["health", "checks", "backups", "buckets", "targets", "import"])
+@pytest.mark.parametrize("script", ["health", "checks", "backups", "bucket-backups", "buckets", "targets", "import"])
 def test_commands(site, remote, tmp_path, script):
     run_script(with_remote_key(site), script, folder=tmp_path, remote=remote.endpoint)
 

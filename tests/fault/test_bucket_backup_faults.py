@@ -10,7 +10,7 @@ import types
 import botocore.exceptions
 import pytest
 
-from harness import health, other_stores, records, replication_stores, tiers
+from harness import backups, health, other_stores, records, replication_stores, tiers
 from harness.bucket_backups import OWN, Backup, expiry, failures, keys_of, narrow_policy, state_of, versions_of
 from harness.catalog import Rest
 from harness.fast_clock import FastClock
@@ -177,6 +177,31 @@ def test_a_restore_replaces_an_object_whose_shards_are_lost(make_server, remote,
     assert backup.s3.get_object(Bucket=backup.bucket, Key="lost")["Body"].read() == body
 
 
+def test_the_newest_point_has_what_a_metadata_restore_lost(make_server, remote, tmp_path):
+    server = make_server().start()
+    backup = Backup(server, remote)
+    backup.put("changed")
+    backup.add()
+    backup.put("pending")
+    backup.firn().text("metadata", "backup", tmp_path / "metadata")
+    for key in "changed", "new":
+        backup.put(key, b"later")
+    point, state = backup.next_point(), state_of(backup.s3, backup.bucket)
+    backups.lose_metadata(server)
+    assert backups.restore(server, tmp_path / "metadata").returncode == 0
+    server.start()
+    backup.put("pending")
+    assert "deletion pause" in health.raised(server, "bucket_backup_failing", backup.bucket)["message"]
+    time.sleep(3)  # Three intervals.
+    assert backup.points()[-1] == point
+    backup.restore(server, "--overwrite")
+    backup.firn().text("deletion", "resume")
+    backup.next_point()
+    for key in "changed", "new":
+        assert state_of(backup.s3, backup.bucket)[key] == state[key]
+    backup.verify("--deep")
+
+
 def test_a_gap_in_the_change_log_is_closed_before_the_next_point(make_server, remote, empty):
     server = make_server(flags=["--change-log-age", "1s"]).start()
     with TierProxy(remote) as proxy:
@@ -255,7 +280,7 @@ def test_a_stream_costs_at_most_three_bytes_for_each_byte_appended(make_server, 
                     for row in range(200)]
             file = table.data_file(rows)
             table.commit([file])
-            appended += file["file_size_in_bytes"]
+            appended += file.fields["file_size_in_bytes"]
         backup.firn().text("table", "compact", f"{backup.bucket}/db.t")
         backup.add(interval="1h")
         table.refresh()

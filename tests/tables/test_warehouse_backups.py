@@ -100,7 +100,7 @@ def test_a_table_with_a_missing_file_fails_verify_and_is_not_registered(backup, 
                 if entry["Key"].endswith(".parquet"))
     backup.remote_s3.delete_object(Bucket=backup.bucket, Key=lost["Key"], VersionId=lost["VersionId"])
     assert list(failures(backup.verify(code=3))) == [lost["Key"]]
-    assert "db.broken is not registered" in failures(backup.restore(empty, code=3))[""]
+    assert "db.broken is not restored" in failures(backup.restore(empty, code=3))[""]
     listed = Rest(empty, backup.bucket).ok("GET", "namespaces/db/tables")["identifiers"]
     assert [each["name"] for each in listed] == ["t"]
 

@@ -8,7 +8,7 @@
 
 namespace firn::server {
 
-ReplicationServices::ReplicationServices(Node& node, identity::Directory& directory)
+ReplicationServices::ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake)
     : node_(node),
       peers_(node.runtime(), node.store().metadata()),
       identities_(directory),
@@ -22,7 +22,7 @@ ReplicationServices::ReplicationServices(Node& node, identity::Directory& direct
       reconciler_(services_, followers_),
       pusher_(node.runtime(), node.store()),
       importer_(node.runtime(), node.store()),
-      backups_(node.runtime(), node.store()) {
+      backups_(node.runtime(), node.store(), brake) {
   replication::serve_feed(calls_, services_);
   replication::serve_verification(calls_, services_);
   replication::serve_summaries(calls_, services_);

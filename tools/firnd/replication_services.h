@@ -17,7 +17,7 @@ class Node;
 /// step.
 class ReplicationServices {
  public:
-  ReplicationServices(Node& node, identity::Directory& directory);
+  ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake);
 
   /// From the main thread, before the node serves requests.
   void start();

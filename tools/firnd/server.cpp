@@ -203,6 +203,7 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
   record_providers();
   create_buckets(services);
+  deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
   start_replication();
   start_bucket_services();
   start_packing(services.pack_after);
@@ -313,13 +314,12 @@ void Process::create_buckets(const config::Services& services) {
 
 /// Before the other jobs start: a former writer must first learn that it is fenced.
 void Process::start_replication() {
-  replication_.emplace(node_, security_.directory());
+  replication_.emplace(node_, security_.directory(), deletion_->brake());
   gateway_->mount(replication_->mount());
   replication_->start();
 }
 
 void Process::start_bucket_services() {
-  deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
   // The job repeats this after a failure. A cluster's node must not wait for the leaders of all groups here.
   if (!config_.cluster) (void)wait_on(runtime_.io(0), deletion_->refresh());
   buckets_.emplace(node_, config_, deletion_->brake());

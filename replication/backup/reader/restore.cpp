@@ -156,7 +156,7 @@ class Restore {
   }
 
   void leave_unregistered(const PointTable& table) const {
-    context_.fail("", fmt::format("the table {} is not registered, because some of its files are not restored. Its "
+    context_.fail("", fmt::format("the table {} is not restored, because some of its files are not. Its "
                                   "metadata file is {}",
                                   name_of(table), table.metadata_location));
   }

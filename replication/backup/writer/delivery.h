@@ -7,6 +7,7 @@
 #include "firn/base/metrics.h"
 #include "firn/bucket_backup/settings.h"
 #include "firn/changelog/dispatcher.h"
+#include "firn/jobs/brake.h"
 #include "firn/push/upload.h"
 #include "writer/progress.h"
 #include "writer/step.h"
@@ -59,6 +60,8 @@ struct BackupDelivery {
                      Memory& memory) const {
     if (request.target_changed) memory.due = {};
     if (connection == nullptr || SteadyClock::now() < memory.due) co_return false;
+    // A store that was restored or copied has an older state. That must not become the newest point unasked.
+    if (brake.stops()) co_return false;
     const Budget::Share turn = co_await steps.acquire(1);
     if (request.stopping()) co_return Errc::cancelled;
     const push::Link link{
@@ -79,6 +82,7 @@ struct BackupDelivery {
 
   Runtime& runtime;
   objects::Store& store;
+  const jobs::Brake& brake;
   Budget& steps;
 };
 

@@ -9,6 +9,7 @@
 #include "firn/base/runtime.h"
 #include "firn/bucket_backup/listed_point.h"
 #include "firn/bucket_backup/settings.h"
+#include "firn/jobs/brake.h"
 #include "firn/jobs/runner.h"
 #include "firn/objects/store.h"
 
@@ -36,7 +37,7 @@ struct Status {
 /// Threads: io thread 0. Memory: about 150 MiB for each of the few backups that are written at once.
 class Backups {
  public:
-  Backups(Runtime& runtime, objects::Store& store);
+  Backups(Runtime& runtime, objects::Store& store, const jobs::Brake& brake);
   ~Backups();
 
   void start(jobs::Runner& runner);
