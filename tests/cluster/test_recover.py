@@ -11,12 +11,7 @@ from cluster.test_last_resorts import SPARE, destroy, fill, forget_metadata, hol
 from harness import health
 from harness.deletion import reasons
 from harness.firn import Firn
-
-
-def recover(node, *words):
-    firn = Firn(node)
-    firn.environment |= node.environment
-    return firn.run("recover", *words, *node.drive_flags(), seconds=300)
+from harness.restores import recover
 
 
 def await_plan(cluster, node, text, *words):

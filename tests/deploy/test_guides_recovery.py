@@ -14,6 +14,7 @@ from harness.deletion import copy_drives, reasons
 from harness.firn import Firn
 from harness.operator_guide import BODIES, OperatorGuide, all_but, check_filled, fill
 from harness.packing import jobs_show, restore
+from harness.restores import carry_out
 from harness.sites import eventually
 from harness.system_tables import FAST, add_journal, await_key
 from tables.test_snapshot_times import date_snapshots
@@ -23,7 +24,7 @@ make_tier = tiers.make_tier
 FORCE, RESTORE = "A node still has metadata", "Only a backup is left"
 ACCEPT, REVIEW, FINISH = "3. Carry out the plan", "4. Repeat the lost changes", "5. Finish"
 CHECK, STANDALONE, UNREADABLE = "Check that it worked", "A standalone server", "Unreadable objects"
-JOURNAL = "Files of a journal or the audit table"
+JOURNAL, UNDO = "Files of a journal or the audit table", "Undo a restore"
 ROLLED_BACK, CLOCK = "The drives were copied or rolled back", "The clock was wrong"
 
 
@@ -47,7 +48,7 @@ def back_up(server, folder):
 
 
 def test_every_section_is_run():
-    tested = [FORCE, RESTORE, ACCEPT, REVIEW, FINISH, CHECK, STANDALONE, UNREADABLE, JOURNAL, ROLLED_BACK, CLOCK]
+    tested = [FORCE, RESTORE, ACCEPT, REVIEW, FINISH, CHECK, STANDALONE, UNREADABLE, JOURNAL, ROLLED_BACK, CLOCK, UNDO]
     assert all_but("recover", tested) == set()
 
 
@@ -103,6 +104,19 @@ def test_a_standalone_server_recovers_and_deletes_an_unreadable_object(make_serv
         guide.run(FINISH)
         guide.run(UNREADABLE, 1, fails=True, any_counts=True)
         guide.run(UNREADABLE, any_counts=True)
+    check_filled(server)
+
+
+def test_a_restore_is_undone(make_server, tmp_path):
+    server = make_server().start()
+    backup = back_up(server, tmp_path)
+    fill(server)
+    carry_out(server, "--backup", backup, expects="Plan: restore")
+    with sections(tmp_path, [server], UNDO, REVIEW, FINISH) as guide:
+        use_plan(guide, guide.run(UNDO, 1))
+        guide.run(UNDO)
+        guide.run(REVIEW)
+        guide.run(FINISH)
     check_filled(server)
 
 
