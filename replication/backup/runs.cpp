@@ -25,11 +25,7 @@ Task<> read_backup(iceberg::Catalog& catalog, const Request& request, importing:
   session.report.set("kind", request.verifies ? "verify" : "restore");
   const auto s3 = session.connect(request.target.bucket, request.target.region);
   Archive archive(*s3);
-  std::optional<UnixMs> time = request.at_ms;
-  if (!time && !request.verifies) {
-    CO_TRY_LET(time, co_await find_unfinished_point(session.store, request));
-  }
-  CO_TRY_LET(const Point point, co_await choose_point(archive, time));
+  CO_TRY_LET(const Point point, co_await choose_point(archive, request.at_ms));
   session.report.set("point", boost::json::string(rfc3339(point.time_ms)));
   if (point.bucket != request.bucket) {
     co_return denial(fmt::format("it is the backup of the bucket {}. Tables have absolute paths, so it needs that name",

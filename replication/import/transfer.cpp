@@ -115,6 +115,7 @@ class Transfer {
         store_(worker.session.store),
         command_(command),
         key_(command.key),
+        source_key_(worker.source_key.empty() ? command.key : worker.source_key),
         version_(command.source),
         etag_parts_(parts_of_etag(version_.etag)) {}
 
@@ -141,7 +142,7 @@ class Transfer {
     if (worker_.original != nullptr) {
       take_original(*worker_.original);
     } else if (headers_.has_tags) {
-      CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(key_, version_));
+      CO_TRY_LET(command_.attributes.tags, co_await worker_.source.tags(source_key_, version_));
     }
     co_return Unit{};
   }
@@ -200,7 +201,7 @@ class Transfer {
 
   Task<> fetch_whole() {
     const Fields none;
-    CO_TRY_LET(auto download, co_await worker_.source.get(key_, version_, none, none));
+    CO_TRY_LET(auto download, co_await worker_.source.get(source_key_, version_, none, none));
     CO_TRY(take_headers(download->head()));
     CO_TRY(co_await choose_encryption());
     digests_.emplace(true, headers_.checksum.algorithm);
@@ -220,7 +221,7 @@ class Transfer {
 
   Task<> fetch_pieces() {
     const Fields none;
-    CO_TRY_LET(const outbound::Response head, co_await worker_.source.head(key_, version_, none));
+    CO_TRY_LET(const outbound::Response head, co_await worker_.source.head(source_key_, version_, none));
     CO_TRY(take_headers(head));
     CO_TRY(co_await choose_encryption());
     // Not every store counts the tags in the response to a HEAD.
@@ -257,7 +258,7 @@ class Transfer {
   /// The upload may have skipped a part's number, or the object may have been replaced by one with fewer parts.
   Task<> expect_unchanged() {
     const Fields none;
-    CO_TRY(co_await worker_.source.head(key_, version_, none));
+    CO_TRY(co_await worker_.source.head(source_key_, version_, none));
     co_return Unit{};
   }
 
@@ -274,7 +275,7 @@ class Transfer {
     for (std::uint32_t number = 1; number <= kFirstPartMax; ++number) {
       Fields query;
       query.emplace_back("partNumber", std::to_string(number));
-      const auto head = co_await worker_.source.head(key_, version_, std::move(query));
+      const auto head = co_await worker_.source.head(source_key_, version_, std::move(query));
       if (head.code() == Errc::invalid_range) continue;
       if (head.code() == Errc::not_implemented || head.code() == Errc::unreadable_source) break;
       if (!head) co_return head.error();
@@ -343,7 +344,7 @@ class Transfer {
       Fields query, headers;
       if (by_parts_) query.emplace_back("partNumber", std::to_string(number));
       if (!by_parts_) headers.emplace_back("range", fmt::format("bytes={}-{}", offset_, offset_ + length - 1));
-      auto opened = co_await worker_.source.get(key_, version_, std::move(query), std::move(headers));
+      auto opened = co_await worker_.source.get(source_key_, version_, std::move(query), std::move(headers));
       if (by_parts_ && opened.code() == Errc::invalid_range) co_return co_await expect_unchanged();
       CO_TRY_LET(download, std::move(opened));
       if (by_parts_) length = parse_number(download->head().header("content-length")).value_or(0);
@@ -420,7 +421,8 @@ class Transfer {
   Task<> read_from(std::uint64_t& offset, metadata::RunningChecksum& crc) {
     Fields query, headers;
     if (offset > 0) headers.emplace_back("range", fmt::format("bytes={}-{}", offset, version_.size_bytes - 1));
-    CO_TRY_LET(const auto download, co_await worker_.source.get(key_, version_, std::move(query), std::move(headers)));
+    CO_TRY_LET(const auto download,
+               co_await worker_.source.get(source_key_, version_, std::move(query), std::move(headers)));
     if (offset > 0 && download->head().status != 206) co_return wrong_range();
     Buffer buffer(kThrottledReadBytes);
     while (offset <= version_.size_bytes) {
@@ -437,6 +439,7 @@ class Transfer {
   objects::Store& store_;
   metadata::ImportVersion& command_;
   const std::string& key_;
+  const std::string& source_key_;
   const SourceVersion& version_;
   const std::optional<std::uint32_t> etag_parts_;
   ObjectHeaders headers_;

@@ -1,5 +1,6 @@
 """Bucket backups under damage at the target, a stolen key, crashes, time and size."""
 
+import collections
 import concurrent.futures
 import contextlib
 import datetime
@@ -177,6 +178,22 @@ def test_a_restore_replaces_an_object_whose_shards_are_lost(make_server, remote,
     assert backup.s3.get_object(Bucket=backup.bucket, Key="lost")["Body"].read() == body
 
 
+def test_a_restore_replaces_an_object_that_its_tier_has_lost(make_server, source, remote, rng):
+    server = make_server(flags=["--lifecycle-day", "1", "--body-cache", "0"]).start()
+    tier = tiers.Tier(source).add(server)
+    backup, body = Backup(server, remote), rng.randbytes(2 << 20)
+    backup.put("lost", body)
+    backup.s3.put_bucket_lifecycle_configuration(
+        Bucket=backup.bucket, LifecycleConfiguration={"Rules": [tiers.transition_rule(tier.name)]})
+    tiers.await_tiered(server, backup.bucket, 1)
+    backup.s3.delete_bucket_lifecycle(Bucket=backup.bucket)
+    backup.add(interval="1h")
+    for key in tier.objects():
+        source.client().delete_object(Bucket=tier.bucket, Key=key)
+    backup.restore(server, "--overwrite")
+    assert backup.s3.get_object(Bucket=backup.bucket, Key="lost")["Body"].read() == body
+
+
 def test_the_newest_point_has_what_a_metadata_restore_lost(make_server, remote, tmp_path):
     server = make_server().start()
     backup = Backup(server, remote)
@@ -267,27 +284,31 @@ def test_the_space_at_the_target_is_flat_over_400_days(make_server, rng):
 
 
 @pytest.mark.faults_only
-def test_a_stream_costs_at_most_three_bytes_for_each_byte_appended(make_server, remote, rng):
-    """Thirty commits between two points, as with a commit every 10 s and the default interval."""
-    server = make_server(flags=["--metrics-public"]).start()
+def test_a_stream_costs_its_data_files_and_manifests_once(make_server, remote, rng):
+    """An hour of a commit every 10 s, with automatic compaction and the default interval, 20 times faster."""
+    server = make_server(flags=["--metrics-public", "--table-maintenance", "auto", "--table-delay", "1s"]).start()
     backup = Backup(server, remote)
     Rest(server, backup.bucket).create_namespace("db")
-    backup.firn().text("table", "policy", backup.bucket, "--managed", "--compaction", "off")
-    table, appended = TableWriter(server, backup.bucket).create(), 0
-    for number in range(12):
-        for commit in range(30):
-            rows = [{"id": 1000 * commit + row, "region": "eu", "value": rng.randbytes(1000).hex()}
-                    for row in range(200)]
-            file = table.data_file(rows)
-            table.commit([file])
-            appended += file.fields["file_size_in_bytes"]
-        backup.firn().text("table", "compact", f"{backup.bucket}/db.t")
-        backup.add(interval="1h")
+    backup.firn().text("table", "policy", backup.bucket, "--managed")
+    backup.add(interval="15s")
+    table, appended, started = TableWriter(server, backup.bucket).create(), 0, time.monotonic()
+    for commit in range(360):
+        rows = [{"id": 1000 * commit + row, "region": "eu", "value": rng.randbytes(1000).hex()} for row in range(200)]
         table.refresh()
-        assert len(backup.points()) == number + 1
+        file = table.data_file(rows)
+        table.commit([file])
+        appended += file.fields["file_size_in_bytes"]
+        time.sleep(max(0, started + commit / 2 - time.monotonic()))
+    backup.next_point()
+    table.refresh()
+    assert any(each["summary"]["operation"] == "replace" for each in table.metadata["snapshots"])
     sent = server.metrics()[f'firn_bucket_backup_sent_bytes_total{{bucket="{backup.bucket}"}}']
-    print(f"{appended / 360:.0f} bytes a commit; {sent / appended:.2f} bytes sent for each")
-    assert sent <= 3 * appended
+    sizes = collections.Counter()
+    for entry in versions_of(backup.s3, backup.bucket):
+        sizes[entry["Key"].rpartition(".")[2]] += entry["Size"]
+    print(f"{appended / 360:.0f} bytes a commit; for each, {sent / appended:.2f} bytes sent, and in the bucket",
+          {suffix: round(size / appended, 2) for suffix, size in sizes.items()})
+    assert appended < sent <= 1.05 * (sizes["parquet"] + sizes["avro"])
 
 
 def fill(backup, count):
@@ -344,7 +365,7 @@ def test_other_stores_hold_a_backup(source, empty, tmp_path, kind):
         other_stores.await_writes(store)
         backup = Backup(source, store)
         stack.callback(backup.firn().run, "backup", "remove", backup.bucket)
-        for key in "t/a", "t-1/a", "t.x", "deleted":
+        for key in "t/a", "t-1/a", "t.x", "deleted", "t/", "/t.x", "t//a":
             backup.put(key)
         first, before = backup.add()["backup"]["newest_point"], state_of(backup.s3, backup.bucket)
         backup.put("t/a", bytes(300_000))

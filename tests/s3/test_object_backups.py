@@ -36,17 +36,21 @@ def test_a_point_restores_bytes_headers_tags_and_times_into_an_empty_server(requ
     backup = Backup(source, request.getfixturevalue(store))
     backup.put("a b/ü+%.csv", ContentType="text/csv", CacheControl="no-store", Metadata={"who": "me"}, Tagging="k=v")
     backup.put("large", rng.randbytes(MIB), StorageClass="STANDARD_IA", ChecksumAlgorithm="SHA256")
-    backup.s3.put_object(Bucket=backup.bucket, Key="empty")
+    for key in "empty", "a b/", "gone/", "/large", "/empty", "a//b", "a/../b":
+        backup.s3.put_object(Bucket=backup.bucket, Key=key, ContentType="application/x-directory")
     config = TransferConfig(multipart_threshold=5 * MIB, multipart_chunksize=5 * MIB)
     backup.s3.upload_fileobj(io.BytesIO(rng.randbytes(6 * MIB)), backup.bucket, "parts", Config=config)
     first, before = backup.add()["backup"]["newest_point"], state_of(backup.s3, backup.bucket)
     backup.put("large", b"replaced")
-    backup.s3.delete_object(Bucket=backup.bucket, Key="parts")
+    for key in "parts", "gone/", "/empty":
+        backup.s3.delete_object(Bucket=backup.bucket, Key=key)
     backup.s3.put_object_tagging(Bucket=backup.bucket, Key="empty", Tagging={"TagSet": [{"Key": "n", "Value": "1"}]})
     backup.next_point()
 
     plain = [key for key in keys_of(backup.remote_s3, backup.bucket) if not key.startswith(OWN)]
-    assert plain == keys_of(backup.s3, backup.bucket)
+    assert plain == ["a b/ü+%.csv", "empty", "large"]
+    backup.add()
+    assert len(versions_of(backup.remote_s3, backup.bucket, f"{OWN}escaped/a b_/")) == 1
     assert backup.restored_state(empty, "--at", first) == before
     assert backup.restored_state(empty) == state_of(backup.s3, backup.bucket)
     assert backup.verify("--at", first, "--deep", server=empty)["buckets"][0]["copied_bytes"] > 7 * MIB
@@ -103,6 +107,31 @@ def test_a_restore_into_the_live_bucket_adds_what_is_missing_and_overwrites_only
     assert "no object with this prefix" in backup.firn().refused(*words, "rwa/")
     assert "the oldest point is" in backup.firn().refused(*words[:4], "2020-01-01T00:00Z")
     assert backup.firn().run(*words, "").returncode == 2
+
+
+def test_overwrite_restores_headers_and_tags_of_unchanged_bytes(backup):
+    for key in "copied", "tagged":
+        backup.put(key, ContentType="text/csv", Tagging="k=v")
+    backup.add(interval="1h")
+    before, where = state_of(backup.s3, backup.bucket), {"Bucket": backup.bucket, "Key": "copied"}
+    backup.s3.copy_object(**where, CopySource=where, MetadataDirective="REPLACE", ContentType="text/plain")
+    backup.s3.delete_object_tagging(Bucket=backup.bucket, Key="tagged")
+    backup.restore(backup.source, "--overwrite")
+    assert state_of(backup.s3, backup.bucket) == before
+    assert backup.restore(backup.source, "--overwrite")["buckets"][0]["copied_versions"] == 0
+
+
+def test_an_unfinished_restore_does_not_choose_the_next_ones_point(backup):
+    backup.put("k", b"monday")
+    backup.put(f"{OWN}skipped")
+    first = backup.add(code=3)["backup"]["newest_point"]
+    backup.put("k", b"friday")
+    backup.s3.delete_object(Bucket=backup.bucket, Key=f"{OWN}skipped")
+    second = backup.next_point()
+    backup.restore(backup.source, "--at", first, code=3)
+    refusal = backup.firn().refused("backup", "restore", backup.bucket, "--overwrite")
+    assert f"--at {first}" in refusal and f"--at {second}" in refusal
+    assert backup.s3.get_object(Bucket=backup.bucket, Key="k")["Body"].read() == b"friday"
 
 
 def test_a_new_bucket_gets_its_settings_with_the_lifecycle_rules_disabled(backup, empty):

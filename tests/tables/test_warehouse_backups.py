@@ -1,5 +1,7 @@
 """Backups of a warehouse: the catalog returns with its files, and only named metadata files are sent."""
 
+import time
+
 import pytest
 
 from harness import replication_stores
@@ -8,6 +10,7 @@ from harness.catalog import Rest, table_path
 from harness.server import FirnServer
 from harness.table_reader import TableReader
 from harness.table_writer import TableWriter
+from harness.tier_proxy import TierProxy
 
 source, remote = replication_stores.source, replication_stores.remote
 
@@ -105,11 +108,35 @@ def test_a_table_with_a_missing_file_fails_verify_and_is_not_registered(backup, 
     assert [each["name"] for each in listed] == ["t"]
 
 
-def test_verify_finds_a_file_that_the_source_had_lost_before_the_point(backup):
+def test_verify_and_restore_find_a_file_that_the_source_had_lost_before_the_point(backup, empty):
     table = TableWriter(backup.source, backup.bucket).create()
     append(table, 1)
     backup.firn().text("table", "guard", f"{backup.bucket}/db.t", "off")
     data = next(key for key in keys_of(backup.s3, backup.bucket) if key.endswith(".parquet"))
     backup.s3.delete_object(Bucket=backup.bucket, Key=data)
     backup.add()
-    assert "the point does not have it" in failures(backup.verify(code=3))[data]
+    for report in backup.verify(code=3), backup.restore(empty, code=3):
+        assert "the point does not have it" in failures(report)[data]
+
+
+@pytest.mark.parametrize("selection", [[], ["--table", "db.t"]])
+def test_a_file_that_is_removed_before_its_table_is_registered_is_restored_again(source, remote, selection):
+    with TierProxy(remote) as proxy:
+        backup = Backup(source, remote, url=proxy.url)
+        rest = Rest(source, backup.bucket)
+        rest.create_namespace("db")
+        append(TableWriter(source, backup.bucket).create(), 1, 2)
+        backup.add(interval="1h")
+        rest.ok("DELETE", table_path("t"))
+        kept, slow = (key for key in keys_of(backup.s3, backup.bucket) if key.endswith(".parquet"))
+        backup.s3.delete_object(Bucket=backup.bucket, Key=slow)
+
+        def remove_the_other(request):
+            if request.method == "GET" and request.path.endswith(slow.rpartition("/")[2]):
+                time.sleep(1)  # The restore checks the other file meanwhile.
+                backup.s3.delete_object(Bucket=backup.bucket, Key=kept)
+
+        proxy.script = remove_the_other
+        assert backup.restore(source, *selection)["buckets"][0]["copied_versions"] == 2
+        assert ids_in(source, backup.bucket) == [1, 2]
+        backup.firn().text("backup", "remove", backup.bucket)

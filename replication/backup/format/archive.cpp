@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <boost/algorithm/string/replace.hpp>
 #include <utility>
 
 #include "firn/base/digest.h"
@@ -18,6 +19,13 @@ constexpr std::uint64_t kResponseBytesMin = 64 << 10;
 constexpr std::size_t kKeyVersionsMax = 1'000'000;
 
 }  // namespace
+
+std::string target_key(const std::string& key) {
+  const std::string path = '/' + key + '/';
+  const auto has = [&path](const char* part) { return path.find(part) != std::string::npos; };
+  if (!has("//") && !has("/./") && !has("/../")) return key;
+  return fmt::format("{}escaped/{}_", kOwnPrefix, boost::algorithm::replace_all_copy(key, "/", "_/"));
+}
 
 outbound::Request Archive::sign(std::string method, std::string_view key, std::string version_id) const {
   outbound::S3Client::Fields query;

@@ -14,6 +14,10 @@ namespace firn::bucket_backup {
 /// All of Firn's own objects at the target have this prefix: docs/formats/bucket-backups.md.
 inline constexpr std::string_view kOwnPrefix = ".firn-backup/";
 
+/// An object's key at the target. Some stores merge, reject or do not version keys with an empty part, "." or "..", so
+/// those get another one.
+std::string target_key(const std::string& key);
+
 /// The code for an object that is missing or damaged at the target. Errc::corrupt stands for Firn's own drives.
 inline constexpr Errc kDamagedAtTarget = Errc::unreadable_source;
 

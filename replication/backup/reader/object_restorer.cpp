@@ -18,11 +18,16 @@ bool has_bytes_of(const metadata::Object& version, const Row& row) {
   return version.size_bytes == row.size_bytes && (version.etag == row.original.etag || version.etag == row.etag);
 }
 
-/// Metadata can outlive its bytes, as after the loss of too many drives. A tier is not asked.
+/// Headers and user metadata change only with the time.
+bool has_attributes_of(const metadata::Object& version, const Row& row) {
+  return version.modified_ms == row.original.modified_ms && version.attributes.tags == row.original.tags;
+}
+
+/// Metadata can outlive its bytes, as after the loss of too many drives.
 Task<> check_readable(objects::Store& store, BucketId bucket, std::string key, bool reads_all) {
   CO_TRY_LET(const metadata::FoundObject found, co_await store.find_with_bodies(bucket, key));
   const std::uint64_t length = found.object.stored_bytes();
-  if (length == 0 || found.object.is_remote()) co_return Unit{};
+  if (length == 0) co_return Unit{};
   CO_TRY_LET(const auto reader, store.read_stored(found, {.length = reads_all ? length : 1}));
   for (;;) {
     CO_TRY_LET(const ByteView run, co_await reader->next());
@@ -38,6 +43,17 @@ ObjectRestorer::ObjectRestorer(const RunContext& context, const importing::Desti
 Task<> ObjectRestorer::restore(std::vector<Row> rows) {
   const std::function<Task<>(std::size_t)> each = [&](std::size_t i) { return dispatch(rows[i]); };
   co_return co_await run_in_window(context_.session.copied_keys, rows.size(), 1, each);
+}
+
+Task<> ObjectRestorer::restore_missing(std::vector<Row> rows) {
+  const std::function<Task<>(std::size_t)> each = [&](std::size_t i) { return dispatch_if_missing(rows[i]); };
+  co_return co_await run_in_window(context_.session.copied_keys, rows.size(), 1, each);
+}
+
+Task<> ObjectRestorer::dispatch_if_missing(const Row& row) {
+  const auto found = co_await context_.session.store.find(destination_.bucket, row.key);
+  if (found) co_return Unit{};
+  co_return co_await dispatch(row);
 }
 
 bool ObjectRestorer::has_failed(const std::string& key) const {
@@ -67,6 +83,7 @@ Task<bool> ObjectRestorer::restore_row(const Row& row) {
   }
   importing::Worker worker{context_.session, destination_, state->source, state->last_encryption};
   worker.original = &row.original;
+  worker.source_key = target_key(row.key);
   std::string difference;
   const importing::KeyStep step = [&] { return attempt(worker, row, difference); };
   CO_TRY_LET(const std::optional<Error> failure, co_await importing::repeat_for_key(worker, step, nullptr));
@@ -82,10 +99,12 @@ Task<> ObjectRestorer::attempt(importing::Worker& worker, const Row& row, std::s
   const metadata::Object* const newest = page.rows.empty() ? nullptr : &page.rows.front().object;
   const bool exists = newest != nullptr && !newest->delete_marker;
   const bool is_same = exists && has_bytes_of(*newest, row), overwrites = context_.request.overwrites;
+  bool has_bytes = false;
   if (is_same) {
     const Result<> read = co_await check_readable(context_.session.store, destination_.bucket, row.key, overwrites);
-    if (read) co_return Unit{};
+    has_bytes = read.has_value();
   }
+  if (has_bytes && (!overwrites || has_attributes_of(*newest, row))) co_return Unit{};
   if (exists && !overwrites) {
     difference = is_same ? "it exists and cannot be read" : "it exists with other bytes";
     co_return Unit{};
@@ -96,6 +115,8 @@ Task<> ObjectRestorer::attempt(importing::Worker& worker, const Row& row, std::s
   const auto copied = co_await importing::copy_version(worker, row.key, version, expected, nullptr);
   if (copied.code() == Errc::source_changed)
     co_return client_error(kDamagedAtTarget, "it is missing or has changed at the target");
+  // A table's readers need only the bytes.
+  if (has_bytes && copied.code() == Errc::object_pinned) co_return Unit{};
   CO_TRY(copied);
   co_return Unit{};
 }

@@ -19,6 +19,8 @@ class ObjectRestorer {
   ObjectRestorer(const RunContext& context, const importing::Destination& destination);
 
   Task<> restore(std::vector<Row> rows);
+  /// For rows that were restored before: copies only those whose keys are gone again.
+  Task<> restore_missing(std::vector<Row> rows);
   /// Whether any key, or this key, may not be as the point has it.
   bool has_failed() const { return !failed_.empty(); }
   bool has_failed(const std::string& key) const;
@@ -32,6 +34,7 @@ class ObjectRestorer {
   };
 
   Task<> dispatch(const Row& row);
+  Task<> dispatch_if_missing(const Row& row);
   /// Returns whether the key is as the point has it.
   Task<bool> restore_row(const Row& row);
   Task<> attempt(importing::Worker& worker, const Row& row, std::string& difference);

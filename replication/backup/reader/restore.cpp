@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "firn/base/refusal.h"
+#include "firn/base/time_formats.h"
 #include "firn/iceberg/qualified_name.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/entry_value.h"
@@ -72,7 +73,7 @@ class Restore {
     context_.session.report.note_conversions(context_.report);
     CO_TRY(co_await warn_of_lifecycle());
     if (record_.has_created_bucket) CO_TRY(co_await restore_table_policies(context_, destination_));
-    // After a failure, the next run takes the same point, and continues from the pieces of large objects.
+    // After a failure, the next run continues from the pieces of large objects.
     if (context_.report.failures != 0) co_return Unit{};
     record_.is_finished = true;
     co_return co_await write_record();
@@ -127,6 +128,14 @@ class Restore {
     CO_TRY_LET(bucket_, std::move(found));
     CO_TRY(co_await metadata::check_writable(store_.metadata(), bucket_));
     CO_TRY_LET(const RestoreRecord last, co_await read_record(store_.metadata(), bucket_.id));
+    const bool mixes_points =
+        !last.is_finished && last.selection == record_.selection && last.point_ms != record_.point_ms;
+    if (mixes_points && !request_.at_ms) {
+      co_return denial(
+          fmt::format("an earlier restore is unfinished. Continue it with --at {}, or take the newest "
+                      "point with --at {}",
+                      rfc3339(last.point_ms), rfc3339(record_.point_ms)));
+    }
     record_.has_created_bucket = last.has_created_bucket && !last.is_finished && last.point_ms == record_.point_ms;
     destination_.bucket = bucket_.id;
     CO_TRY(co_await write_record());
@@ -172,13 +181,14 @@ class Restore {
       // A table may have files anywhere in the bucket, and its location may hold others.
       bool lacks_file = false;
       const RowVisitor check = std::bind_front(&Restore::find_failed, this, std::ref(lacks_file));
-      if (objects_.has_failed()) {
-        const std::uint64_t failures = context_.report.failures;
-        CO_TRY(co_await walk_table(context_, index, table, check));
-        lacks_file = lacks_file || context_.report.failures != failures;
+      const std::uint64_t failures = context_.report.failures;
+      CO_TRY(co_await walk_table(context_, index, table, check));
+      if (lacks_file || context_.report.failures != failures) {
+        leave_unregistered(table);
+        continue;
       }
-      if (lacks_file) leave_unregistered(table);
-      if (!lacks_file) CO_TRY(co_await tables.restore(table));
+      CO_TRY(co_await tables.restore(table));
+      CO_TRY(co_await restore_removed_files(index, table));
     }
     co_return Unit{};
   }
@@ -199,7 +209,16 @@ class Restore {
     }
     context_.report.state = "tables";
     CO_TRY(co_await tables.restore_namespaces_of(name));
-    co_return co_await (new_name_ ? tables.restore_as(*table_, name) : tables.restore(*table_));
+    CO_TRY(co_await (new_name_ ? tables.restore_as(*table_, name) : tables.restore(*table_)));
+    co_return co_await restore_removed_files(index, *table_);
+  }
+
+  /// Restored files have their original times. Until a table names them, orphan removal or a purge can take them.
+  Task<> restore_removed_files(IndexReader& index, const PointTable& table) {
+    if (record_.has_created_bucket) co_return Unit{};
+    const RowVisitor restore = std::bind_front(&ObjectRestorer::restore_missing, &objects_);
+    CO_TRY(co_await walk_table(context_, index, table, restore));
+    co_return Unit{};
   }
 
   Task<> warn_of_lifecycle() {
@@ -228,14 +247,6 @@ class Restore {
 std::string selection_of(const Request& request) {
   return fmt::format("{}/{}\n{}\n{}\n{}", request.target.url, request.target.bucket, request.table, request.new_name,
                      request.prefix);
-}
-
-Task<std::optional<UnixMs>> find_unfinished_point(objects::Store& store, const Request& request) {
-  const auto bucket = co_await store.find_bucket(request.bucket);
-  if (bucket.code() == Errc::no_such_bucket) co_return std::optional<UnixMs>();
-  CO_TRY(bucket);
-  CO_TRY_LET(const RestoreRecord last, co_await read_record(store.metadata(), bucket->id));
-  co_return !last.is_finished && last.selection == selection_of(request) ? std::optional(last.point_ms) : std::nullopt;
 }
 
 Task<> restore_point(const RunContext& context, iceberg::Catalog& catalog) {

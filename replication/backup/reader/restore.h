@@ -1,6 +1,5 @@
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "reader/run_context.h"
@@ -9,8 +8,6 @@ namespace firn::bucket_backup {
 
 /// Equal for two requests that read the same part of the same target.
 std::string selection_of(const Request& request);
-/// The point of the same restore, if that was interrupted. The target may have newer ones by now.
-Task<std::optional<UnixMs>> find_unfinished_point(objects::Store& store, const Request& request);
 
 /// Restores the whole point, one table or a prefix, and creates the bucket if it is missing. It deletes nothing.
 Task<> restore_point(const RunContext& context, iceberg::Catalog& catalog);

@@ -81,8 +81,12 @@ Task<> TableRestorer::report_rejection(const PointTable& table, Task<> work) {
   CO_TRY(context_.session.running());
   const Result<> done = co_await std::move(work);
   if (done || std::ranges::count(kRejections, done.error().code) == 0) co_return done;
-  context_.fail("",
-                fmt::format("the table {} is not registered: {}", name_of(table), importing::describe(done.error())));
+  const char* const remedy =
+      done.code() == Errc::location_conflict
+          ? ". Repeat the command when the purge has ended. If the table was renamed, rename it back or use --as"
+          : "";
+  context_.fail("", fmt::format("the table {} is not registered: {}{}", name_of(table),
+                                importing::describe(done.error()), remedy));
   co_return Unit{};
 }
 

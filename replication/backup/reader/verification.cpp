@@ -71,7 +71,7 @@ class Verification {
 
   /// A store may skip keys in its listing, or list another ETag than it serves.
   Task<> check_once(const Row& row) {
-    CO_TRY_LET(const auto found, co_await context_.archive.find(row.key, row.version_id));
+    CO_TRY_LET(const auto found, co_await context_.archive.find(target_key(row.key), row.version_id));
     if (!found) co_return damage("it is missing at the target");
     if (found->size_bytes != row.size_bytes) {
       co_return damage(fmt::format("it has {} bytes at the target, and not {}", found->size_bytes, row.size_bytes));
@@ -87,7 +87,8 @@ class Verification {
         co_await session.window.acquire(transfer_cost(row.size_bytes, session.options.bytes_per_second));
     const importing::Source::Fields none;
     const metadata::SourceVersion version = target_version(row);
-    CO_TRY_LET(const auto download, co_await source_.get(row.key, version, none, none));
+    const std::string key = target_key(row.key);
+    CO_TRY_LET(const auto download, co_await source_.get(key, version, none, none));
     metadata::RunningChecksum checksum(row.original.checksum.algorithm);
     Buffer buffer(kCheckedPieceBytes);
     while (true) {

@@ -92,13 +92,14 @@ class Comparison {
 
   Task<> compare(const metadata::Object& version, const Row* row, const metadata::SourceVersion* current) {
     ++slice_.objects;
-    Wanted::Target target = current != nullptr ? Wanted::Target::may_have_it : Wanted::Target::outdated;
+    const bool may_be_there = current != nullptr || target_key(position_) != position_;
+    Wanted::Target target = may_be_there ? Wanted::Target::may_have_it : Wanted::Target::outdated;
     if (row == nullptr) unindexed_.push_back(position_);
     if (row != nullptr && row->state == Row::State::stored && describes(*row, version)) {
       if (current != nullptr && current->id == row->version_id && current->size_bytes == row->size_bytes)
         co_return Unit{};
       // The listing may have skipped the key.
-      CO_TRY_LET(const auto found, co_await archive_.find(position_, std::string()));
+      CO_TRY_LET(const auto found, co_await archive_.find(target_key(position_), std::string()));
       if (found && found->id == row->version_id && found->size_bytes == row->size_bytes) co_return Unit{};
       target = Wanted::Target::damaged;
     }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <map>
 #include <span>
 #include <utility>
 
@@ -41,7 +42,8 @@ std::string obstacle_to(const Settings& settings, std::string_view key, const me
 
 /// The index keeps the tags, the lock and the storage class. At the target, they could defeat its own lock and expiry.
 Item item_for(const Settings& settings, const std::string& key, const Wanted& wanted) {
-  Item item{.delivery = {.key = key, .version = wanted.version.value_or(metadata::Object{.delete_marker = true})}};
+  Item item{.delivery = {.key = target_key(key),
+                         .version = wanted.version.value_or(metadata::Object{.delete_marker = true})}};
   metadata::Object& version = item.delivery.version;
   version.changed = 0;
   version.attributes.tags.clear();
@@ -145,6 +147,7 @@ Task<std::vector<Row>> send(const push::Link& link, const Settings& settings, co
   std::vector<Row> rows;
   // In this order, so that an engine that reads the target meanwhile finds the files that a commit names.
   std::vector<Item> data, commits, deletions;
+  std::map<std::string, std::size_t> row_of;  // By the key at the target.
   for (const auto& [key, wanted] : work.keys) {
     if (!wanted.version) {
       rows.push_back({.key = key, .state = Row::State::deleted});
@@ -157,6 +160,7 @@ Task<std::vector<Row>> send(const push::Link& link, const Settings& settings, co
       row.state = Row::State::skipped;
       continue;
     }
+    row_of[target_key(key)] = rows.size() - 1;
     (push::is_commit_file(key) ? commits : data).push_back(item_for(settings, key, wanted));
   }
   CO_TRY(co_await deliver_all(link, data));
@@ -165,7 +169,7 @@ Task<std::vector<Row>> send(const push::Link& link, const Settings& settings, co
   std::ranges::move(commits, std::back_inserter(data));
   Budget window(kChecksumsAtOnce);
   const std::function<Task<>(std::size_t)> complete = [&](std::size_t i) {
-    return complete_row(link, data[i], *std::ranges::lower_bound(rows, data[i].delivery.key, {}, &Row::key));
+    return complete_row(link, data[i], rows[row_of.at(data[i].delivery.key)]);
   };
   CO_TRY(co_await run_in_window(window, data.size(), 1, complete));
   co_return rows;

@@ -279,6 +279,7 @@ Report render_followed(const boost::json::object& result, const Arguments& argum
   return {head + verified.text + critical +
               "\nNothing is deleted by age until you finish. Before that:\n"
               "- Repeat the revocations, legal holds and changes of rules that the recovery may have lost.\n"
+              "- Bring back lost writes from each bucket's backup: firn backup restore BUCKET --overwrite\n"
               "- See what would be deleted: firn deletion resume --dry-run\n"
               "- Stop every copy of this store that uses the same tiers.\n"
               "Then run: firn recover --finish\n"

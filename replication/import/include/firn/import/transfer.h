@@ -36,6 +36,7 @@ struct Worker {
   std::uint64_t commits = 0;  ///< Versions and pieces that it has made durable.
   /// Set for a restore. The version then gets these values and no receipt, and may follow a client's version.
   const Original* original = nullptr;
+  std::string source_key = {};  ///< If set, a transfer reads this key of the source.
 };
 
 /// Runs when a version's bytes are stored and verified. Returns the version to commit it on top of.
