@@ -10,6 +10,7 @@ from harness.bucket_backups import OWN, Backup, expiry, failures, keys_of, state
 from harness.certificates import Authority
 from harness.cluster import tls_flags
 from harness.server import FirnServer
+from harness.sites import eventually
 
 source, remote, minio = replication_stores.source, replication_stores.remote, replication_stores.minio
 MIB = 1 << 20
@@ -121,17 +122,32 @@ def test_overwrite_restores_headers_and_tags_of_unchanged_bytes(backup):
     assert backup.restore(backup.source, "--overwrite")["buckets"][0]["copied_versions"] == 0
 
 
-def test_an_unfinished_restore_does_not_choose_the_next_ones_point(backup):
-    backup.put("k", b"monday")
-    backup.put(f"{OWN}skipped")
-    first = backup.add(code=3)["backup"]["newest_point"]
+def test_an_interrupted_restore_does_not_choose_the_next_ones_point(backup, empty):
+    backup.put("k", bytes(MIB))
+    backup.firn().text("table", "policy", backup.bucket, "--daily-points", "30")
+    first, firn = backup.add()["backup"]["newest_point"], backup.firn(empty)
+    words = ["backup", "restore", backup.bucket, *backup.target]
+    running = firn.start(*words, "--bandwidth", "20KiB")
+    eventually(lambda: empty.wire().get(f"/{backup.bucket}").status == 200)
+    firn.text("backup", "restore", "--cancel")
+    assert running.wait(60) == 1
     backup.put("k", b"friday")
-    backup.s3.delete_object(Bucket=backup.bucket, Key=f"{OWN}skipped")
     second = backup.next_point()
-    backup.restore(backup.source, "--at", first, code=3)
-    refusal = backup.firn().refused("backup", "restore", backup.bucket, "--overwrite")
+    refusal = firn.refused(*words)
     assert f"--at {first}" in refusal and f"--at {second}" in refusal
-    assert backup.s3.get_object(Bucket=backup.bucket, Key="k")["Body"].read() == b"friday"
+    firn.text(*words, "--at", second)
+    assert state_of(empty.client(), backup.bucket) == state_of(backup.s3, backup.bucket)
+    assert firn.json("table", "policy", backup.bucket)["policy"]["daily_points"]["value"] == "30"
+
+
+def test_a_key_that_minio_does_not_version_is_skipped_and_blocks_no_restore(source, minio):
+    backup = Backup(source, minio)
+    backup.put("q__XLDIR__")
+    assert "no versions" in backup.add(code=3)["backup"]["first_skipped"]
+    for _ in range(2):
+        backup.next_point()
+        assert list(failures(backup.restore(source, code=3))) == ["q__XLDIR__"]
+    backup.firn().text("backup", "remove", backup.bucket)
 
 
 def test_a_new_bucket_gets_its_settings_with_the_lifecycle_rules_disabled(backup, empty):

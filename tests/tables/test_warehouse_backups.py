@@ -117,6 +117,16 @@ def test_verify_and_restore_find_a_file_that_the_source_had_lost_before_the_poin
     backup.add()
     for report in backup.verify(code=3), backup.restore(empty, code=3):
         assert "the point does not have it" in failures(report)[data]
+    assert Rest(empty, backup.bucket).metadata("t")["table-uuid"] == table.metadata["table-uuid"]
+
+
+def test_overwrite_restores_the_tags_of_a_guarded_file(backup):
+    append(TableWriter(backup.source, backup.bucket).create(), 1)
+    backup.add(interval="1h")
+    where = {"Bucket": backup.bucket, "Key": keys_of(backup.s3, backup.bucket)[0]}
+    backup.s3.put_object_tagging(**where, Tagging={"TagSet": [{"Key": "public", "Value": "yes"}]})
+    backup.restore(backup.source, "--overwrite")
+    assert backup.s3.get_object_tagging(**where)["TagSet"] == []
 
 
 @pytest.mark.parametrize("selection", [[], ["--table", "db.t"]])

@@ -18,11 +18,6 @@ bool has_bytes_of(const metadata::Object& version, const Row& row) {
   return version.size_bytes == row.size_bytes && (version.etag == row.original.etag || version.etag == row.etag);
 }
 
-/// Headers and user metadata change only with the time.
-bool has_attributes_of(const metadata::Object& version, const Row& row) {
-  return version.modified_ms == row.original.modified_ms && version.attributes.tags == row.original.tags;
-}
-
 /// Metadata can outlive its bytes, as after the loss of too many drives.
 Task<> check_readable(objects::Store& store, BucketId bucket, std::string key, bool reads_all) {
   CO_TRY_LET(const metadata::FoundObject found, co_await store.find_with_bodies(bucket, key));
@@ -104,7 +99,11 @@ Task<> ObjectRestorer::attempt(importing::Worker& worker, const Row& row, std::s
     const Result<> read = co_await check_readable(context_.session.store, destination_.bucket, row.key, overwrites);
     has_bytes = read.has_value();
   }
-  if (has_bytes && (!overwrites || has_attributes_of(*newest, row))) co_return Unit{};
+  if (has_bytes && overwrites && newest->attributes.tags != row.original.tags) {
+    CO_TRY(co_await context_.session.store.put_tags(destination_.bucket, row.key, row.original.tags));
+  }
+  // Headers and user metadata change only together with the time.
+  if (has_bytes && (!overwrites || newest->modified_ms == row.original.modified_ms)) co_return Unit{};
   if (exists && !overwrites) {
     difference = is_same ? "it exists and cannot be read" : "it exists with other bytes";
     co_return Unit{};

@@ -62,7 +62,7 @@ class Restore {
     CO_TRY(co_await check_prefix());
     CO_TRY(co_await check_table_name());
     CO_TRY(co_await open_bucket());
-    TableRestorer tables(context_, catalog_, bucket_, record_.has_created_bucket);
+    TableRestorer tables(context_, catalog_, bucket_, is_new_bucket_);
     context_.report.state = "objects";
     if (table_ != nullptr) {
       CO_TRY(co_await restore_table(tables));
@@ -73,8 +73,6 @@ class Restore {
     context_.session.report.note_conversions(context_.report);
     CO_TRY(co_await warn_of_lifecycle());
     if (record_.has_created_bucket) CO_TRY(co_await restore_table_policies(context_, destination_));
-    // After a failure, the next run continues from the pieces of large objects.
-    if (context_.report.failures != 0) co_return Unit{};
     record_.is_finished = true;
     co_return co_await write_record();
   }
@@ -136,7 +134,8 @@ class Restore {
                       "point with --at {}",
                       rfc3339(last.point_ms), rfc3339(record_.point_ms)));
     }
-    record_.has_created_bucket = last.has_created_bucket && !last.is_finished && last.point_ms == record_.point_ms;
+    record_.has_created_bucket = last.has_created_bucket && !last.is_finished;
+    is_new_bucket_ = record_.has_created_bucket && last.point_ms == record_.point_ms;
     destination_.bucket = bucket_.id;
     CO_TRY(co_await write_record());
     CO_TRY_LET(const auto versioning, co_await metadata::read_versioning(store_.metadata(), bucket_.id));
@@ -165,8 +164,8 @@ class Restore {
   }
 
   void leave_unregistered(const PointTable& table) const {
-    context_.fail("", fmt::format("the table {} is not restored, because some of its files are not. Its "
-                                  "metadata file is {}",
+    context_.fail("", fmt::format("the table {} is not restored, because some of its files are not. To use "
+                                  "it anyway, call register_table with {}",
                                   name_of(table), table.metadata_location));
   }
 
@@ -183,12 +182,14 @@ class Restore {
       const RowVisitor check = std::bind_front(&Restore::find_failed, this, std::ref(lacks_file));
       const std::uint64_t failures = context_.report.failures;
       CO_TRY(co_await walk_table(context_, index, table, check));
-      if (lacks_file || context_.report.failures != failures) {
+      // A table that lacked a file at the source returns as it was, but replaces no other.
+      const bool was_broken = context_.report.failures != failures;
+      if (lacks_file || (was_broken && request_.overwrites)) {
         leave_unregistered(table);
         continue;
       }
       CO_TRY(co_await tables.restore(table));
-      CO_TRY(co_await restore_removed_files(index, table));
+      if (!was_broken) CO_TRY(co_await restore_removed_files(index, table));
     }
     co_return Unit{};
   }
@@ -215,7 +216,7 @@ class Restore {
 
   /// Restored files have their original times. Until a table names them, orphan removal or a purge can take them.
   Task<> restore_removed_files(IndexReader& index, const PointTable& table) {
-    if (record_.has_created_bucket) co_return Unit{};
+    if (is_new_bucket_) co_return Unit{};
     const RowVisitor restore = std::bind_front(&ObjectRestorer::restore_missing, &objects_);
     CO_TRY(co_await walk_table(context_, index, table, restore));
     co_return Unit{};
@@ -238,6 +239,7 @@ class Restore {
   ObjectRestorer objects_;
   metadata::Bucket bucket_;
   RestoreRecord record_;
+  bool is_new_bucket_ = false;  ///< It holds only what restores of this point have written.
   const PointTable* table_ = nullptr;
   std::optional<metadata::TableName> new_name_;
 };

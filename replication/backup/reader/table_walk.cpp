@@ -146,7 +146,7 @@ class TableWalk {
   }
 
   Task<> read(const Row& row, Container kind) {
-    const auto bytes = co_await context_.archive.read(row.key, row.version_id, kContainerBytesMax);
+    const auto bytes = co_await context_.archive.read(target_key(row.key), row.version_id, kContainerBytesMax);
     if (bytes.code() == kDamagedAtTarget) {
       fail(row.key, "it is missing at the target");
       co_return Unit{};

@@ -84,7 +84,9 @@ Task<> complete_row(const push::Link& link, const Item& item, Row& row) {
   row.version_id = item.replica.version_id;
   row.etag = item.replica.etag;
   if (row.version_id.empty() || row.version_id == "null") {
-    co_return link.destination.s3().invalid_response("no version id for " + row.key);
+    row.state = Row::State::skipped;
+    row.reason = "the target keeps no versions of this key";
+    co_return Unit{};
   }
   CO_TRY_LET(row.original.checksum, co_await push::whole_checksum(link, item.delivery.version));
   co_return Unit{};
