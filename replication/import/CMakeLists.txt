@@ -5,6 +5,7 @@ firn_library(import
     bucket_pass.h
     buckets.cpp
     buckets.h
+    digests.h
     encryption.cpp
     estimate.cpp
     importer.cpp

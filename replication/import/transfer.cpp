@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "digests.h"
 #include "firn/base/ascii.h"
 #include "firn/base/buffer.h"
 #include "firn/base/digest.h"
@@ -41,24 +42,6 @@ constexpr std::uint32_t kFirstPartMax = 16;
 /// The user metadata that marks an upload of the import. Its value identifies the source's version.
 constexpr std::string_view kUploadMark = "firn-import";
 
-/// The digests of all bytes of a version.
-struct Digests {
-  Digests(bool with_md5, ChecksumAlgorithm algorithm)
-      : md5(with_md5 ? ChecksumAlgorithm::md5 : ChecksumAlgorithm::none),
-        checksum(algorithm),
-        needs_bytes(with_md5 || algorithm != ChecksumAlgorithm::none) {}
-
-  void update(ByteView bytes) {
-    md5.update(bytes);
-    checksum.update(bytes);
-    crc.update(bytes);
-  }
-
-  metadata::RunningChecksum md5, checksum;
-  metadata::RunningChecksum crc{ChecksumAlgorithm::crc64nvme};
-  bool needs_bytes;
-};
-
 /// The body of one response. The store rejects it if it does not have `length_bytes`.
 class ResponseBody final : public objects::BodySource {
  public:
@@ -88,21 +71,6 @@ class ResponseBody final : public objects::BodySource {
 const std::string* mark_of(const metadata::Upload& upload) {
   const metadata::NameValues& values = upload.attributes.user_metadata;
   return values.size() == 1 && values.front().first == kUploadMark ? &values.front().second : nullptr;
-}
-
-std::string etag_of_parts(const std::vector<Part>& parts) {
-  Hasher hasher(HashAlgorithm::md5);
-  for (const Part& part : parts) {
-    std::string raw;
-    if (from_hex(part.etag, raw)) hasher.update(as_bytes(raw));
-  }
-  return fmt::format("{}-{}", to_hex(hasher.finish()), parts.size());
-}
-
-std::string checksum_of_parts(const std::vector<Part>& parts, ChecksumAlgorithm algorithm) {
-  metadata::RunningChecksum checksum(algorithm);
-  for (const Part& part : parts) checksum.update(as_bytes(part.checksum.value));
-  return checksum.finish();
 }
 
 Error wrong_range() { return client_error(Errc::invalid_part, "the source does not serve the requested range"); }

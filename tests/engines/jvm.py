@@ -54,7 +54,7 @@ def isolated_flags(folder: pathlib.Path) -> list[str]:
     """For a network with only loopback, where the machine's name must still resolve. Files stay in `folder`."""
     (folder / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n")
     return [*SHORT_RUN_FLAGS, f"-Djava.io.tmpdir={folder}", f"-Duser.home={folder}",
-            f"-Djdk.net.hosts.file={folder}/hosts"]
+            f"-Djdk.net.hosts.file={folder}/hosts", f"-Dderby.stream.error.file={folder}/derby.log"]
 
 
 def command(program: pathlib.Path, folder: pathlib.Path, jars: Iterable[pathlib.Path]) -> list[str | pathlib.Path]:

@@ -149,7 +149,7 @@ Report render_backup_add(const object& result, const Arguments&) {
           number_in(backup, "skipped_objects") > 0 ? ExitCode::damage_found : ExitCode::success};
 }
 
-Result<object> request_backup_list(const Arguments& arguments, const Environment& environment) {
+Result<object> request_bucket_backups(const Arguments& arguments, const Environment& environment) {
   const bool names_bucket = !arguments.text("BUCKET").empty();
   if (!names_bucket && !arguments.text("--url").empty()) return usage("--url needs the name of the bucket");
   TRY_LET(const object body, backup_target_body(arguments, environment));
@@ -177,7 +177,7 @@ Report render_points(const object& result) {
   return {table.text()};
 }
 
-Report render_backup_list(const object& result, const Arguments&) {
+Report render_bucket_backups(const object& result, const Arguments&) {
   if (result.contains("points")) return render_points(result);
   const auto backups = array_at(result, "backups");
   if (backups.empty()) return {"No bucket has a backup. Add one with `firn backup add`.\n"};
@@ -256,8 +256,8 @@ extern const Command kBucketBackupAdd{
 extern const Command kBucketBackupList{.name = "backup list",
                                        .summary = "List the bucket backups, or the points of one.",
                                        .options = kBackupListOptions,
-                                       .request = request_backup_list,
-                                       .render = render_backup_list};
+                                       .request = request_bucket_backups,
+                                       .render = render_bucket_backups};
 
 extern const Command kBucketBackupRemove{.name = "backup remove",
                                          .summary = "Stop backing up a bucket.",
