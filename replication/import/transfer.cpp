@@ -15,6 +15,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/invariant.h"
 #include "firn/base/numbers.h"
+#include "firn/base/try.h"
 #include "firn/import/encryption.h"
 #include "firn/metadata/checksum.h"
 #include "firn/metadata/wire.h"

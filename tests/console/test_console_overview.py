@@ -83,12 +83,12 @@ def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server,
     s3.put_object(Bucket="data", Key="f", Body=rng.randbytes(MIB))
     firn.status_when(lambda status: status["repair"]["extents_owed"])
     poll_now(page)
-    expect(health).to_contain_text("6 objects are below full redundancy.")
+    expect(health).to_contain_text("Drive 2 is out")
     status = firn.json("status")
     expect(health.get_by_role("status")).to_have_text([
         f"{each['message']}{each['remedy']}Warning, since {each['since'][:19].replace('T', ' ')} · {each['code']}"
         for each in status["problems"]])
-    expect(sidebar(page)).to_contain_text(f"{len(status['problems'])} problems{status['problems'][0]['message']}")
+    expect(sidebar(page)).to_contain_text(f"1 problem{status['problems'][0]['message']}")
     drive = status["drives"][1]
     expect(rows(page, "Drives").first).to_contain_text(
         f"2Offlinesince {drive['out_since'][:19].replace('T', ' ')}{drive['why']}{drive['path']}")

@@ -203,7 +203,6 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   if (settings.traces) traces_.emplace(runtime_, node_.jobs().runner(), *settings.traces, services.tracing.percent);
   record_providers();
   create_buckets(services);
-  deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
   start_replication();
   start_bucket_services();
   start_packing(services.pack_after);
@@ -314,6 +313,7 @@ void Process::create_buckets(const config::Services& services) {
 
 /// Before the other jobs start: a former writer must first learn that it is fenced.
 void Process::start_replication() {
+  deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
   replication_.emplace(node_, security_.directory(), deletion_->brake());
   gateway_->mount(replication_->mount());
   replication_->start();

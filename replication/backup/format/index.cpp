@@ -10,6 +10,7 @@
 #include "firn/base/numbers.h"
 #include "firn/base/random_bytes.h"
 #include "firn/base/transfer_window.h"
+#include "firn/base/try.h"
 #include "firn/metadata/entry_value.h"
 
 namespace firn::bucket_backup {

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/iceberg/table_commands.h"
 #include "firn/import/encryption.h"
 #include "firn/lifecycle/rules.h"

@@ -9,6 +9,7 @@
 
 #include "firn/base/refusal.h"
 #include "firn/base/time_formats.h"
+#include "firn/base/try.h"
 #include "firn/iceberg/qualified_name.h"
 #include "firn/lifecycle/rules.h"
 #include "firn/metadata/entry_value.h"

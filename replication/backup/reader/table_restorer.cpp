@@ -7,6 +7,7 @@
 #include <functional>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/namespaces.h"
 #include "firn/iceberg/own_objects.h"

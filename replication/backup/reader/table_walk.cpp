@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "firn/base/try.h"
 #include "firn/iceberg/manifest.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/table_metadata.h"
