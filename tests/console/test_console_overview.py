@@ -87,7 +87,7 @@ def test_one_machine_is_healthy_loses_a_drive_is_repaired_and_stops(make_server,
     status = firn.json("status")
     expect(health.get_by_role("status")).to_have_text([
         f"{each['message']}{each['remedy']}Warning, since {each['since'][:19].replace('T', ' ')} · {each['code']}"
-        for each in status["problems"]])
+        for each in status["problems"] if "caused_by" not in each])
     expect(sidebar(page)).to_contain_text(f"1 problem{status['problems'][0]['message']}")
     drive = status["drives"][1]
     expect(rows(page, "Drives").first).to_contain_text(
@@ -269,7 +269,7 @@ def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_cons
 
     stopped.kill()
     expect(health).to_contain_text(f"Node {stopped.number} is unreachable")
-    expect(health).to_contain_text(re.compile(r"\d+ objects? (is|are) below full redundancy"))
+    expect(health.get_by_role("status")).to_have_count(1)
     for row, drive in enumerate(stopped.drives):
         expect(rows(page, "Drives").nth(row)).to_contain_text(
             re.compile(rf"{stopped.number}Offlinesince {TIME}.+{re.escape(str(drive))}"))

@@ -139,6 +139,7 @@ class Process final : public Server {
   void start_backups(backup::Settings settings);
   void mount_catalog();
   void mount_metrics();
+  void mount_admin(bool has_well_known_root);
   void start_serving(std::chrono::seconds stop_wait);
   void say_started();
   void await_stop(boost::asio::awaitable<void> work, std::chrono::seconds grace);
@@ -209,6 +210,18 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   start_backups(std::move(settings.backups));
   mount_catalog();
   mount_metrics();
+  mount_admin(has_well_known_root);
+  gateway_->serve(node_.store(), {root_.user, root_.password, has_well_known_root}, &admin_);
+  if (services.console) {
+    const ConsoleService::Parts used{node_.store().metadata(), security_.directory(), security_.web_tokens(),
+                                     security_.ldap()};
+    console_.emplace(*gateway_, used, config_, with_openid_client(*services.console, services.openid));
+  }
+  start_serving(services.stop_wait);
+  return {};
+}
+
+void Process::mount_admin(bool has_well_known_root) {
   MountedServices mounted{*remotes_,
                           scheduler_->commands(),
                           buckets_->tiers(),
@@ -231,14 +244,6 @@ Result<> Process::open(const config::Services& services, CheckedSettings setting
   mounted.has_well_known_root = has_well_known_root;
   mounted.health = &watch_.monitor(mounted);
   admin_.mount(mounted);
-  gateway_->serve(node_.store(), {root_.user, root_.password, has_well_known_root}, &admin_);
-  if (services.console) {
-    const ConsoleService::Parts used{node_.store().metadata(), security_.directory(), security_.web_tokens(),
-                                     security_.ldap()};
-    console_.emplace(*gateway_, used, config_, with_openid_client(*services.console, services.openid));
-  }
-  start_serving(services.stop_wait);
-  return {};
 }
 
 void Process::start_serving(std::chrono::seconds stop_wait) {
