@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
+#include <thread>
 #include <utility>
 
 #include "access.h"
@@ -180,6 +182,16 @@ Result<Survey> survey_or_read_drives(const AdminClient& server, LocalRestore& lo
   return Survey{stopped};
 }
 
+/// A node that starts without metadata opens an empty one. That must not outdate a plan that was shown just before.
+Result<Survey> survey_when_opened(const AdminClient& server, LocalRestore& local, bool names_backup) {
+  constexpr int kAttemptsMax = 40;
+  for (int attempt = 1;; ++attempt) {
+    TRY_LET(Survey survey, survey_or_read_drives(server, local, names_backup));
+    if (attempt == kAttemptsMax || std::ranges::none_of(survey, &SurveyedNode::is_opening)) return survey;
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+  }
+}
+
 Result<boost::json::object> request_recovery(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const AdminClient server, connect(arguments, environment));
   const std::string& accepted = arguments.text("--accept-loss");
@@ -191,7 +203,7 @@ Result<boost::json::object> request_recovery(const Arguments& arguments, const E
     return usage("--finish takes no plan or backup");
   if (arguments.flag("--finish")) return finish_recovery(server);
   LocalRestore local(arguments, environment);
-  TRY_LET(const Survey survey, survey_or_read_drives(server, local, names_backup));
+  TRY_LET(const Survey survey, survey_when_opened(server, local, names_backup));
   const auto has_accepted = [&](const SurveyedNode& node) { return node.plan == accepted && node.state != "failed"; };
   if (!accepted.empty() && std::ranges::any_of(survey, has_accepted)) return follow_recovery(server, accepted, survey);
 
