@@ -379,7 +379,7 @@ def test_usage_counts_what_the_buckets_hold(own, firn, rng):
     whole, one = firn.json("usage"), firn.json("usage", "first")
     spaces = [row.pop("space") for row in whole["buckets"] + one["buckets"]]
     assert [space["other_bytes"] for space in spaces] == [LARGE + 7, 2 * SMALL, LARGE + 7]
-    assert whole == {"buckets": [first, second], "objects": 4, "bytes": LARGE + 7 + 2 * SMALL}
+    assert whole == {"buckets": [first, second], "objects": 4, "bytes": LARGE + 7 + 2 * SMALL, "backup_held_bytes": 0}
     assert one == {"buckets": [first], "objects": 2, "bytes": LARGE + 7}
     shown = firn.text("usage").splitlines()
     assert [line.split()[0] for line in shown] == ["BUCKET", "first", "first-too", "total"]

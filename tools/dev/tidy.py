@@ -31,6 +31,7 @@ CLANG_TIDY = pathlib.Path(clang_tidy.__file__).parent / "data/bin/clang-tidy"
 CLANG_FORMAT = pathlib.Path(clang_format.__file__).parent / "data/bin/clang-format"
 # clang-tidy is newer than the compiler. A warning that only it has is an error only if .clang-tidy names it.
 TIDY_FLAGS = ["--quiet", "--extra-arg=-Wno-error"]
+ALONE_SOURCES_MAX = 8
 BATCH_SOURCES_MAX = 25
 REQUIREMENTS = ROOT / "tools/dev/requirements.txt"
 SOURCE_LINES_MAX, HEADER_LINES_MAX, FUNCTION_LINES_MAX = 500, 300, 60  # C++ functions: .clang-tidy has the limits.
@@ -221,8 +222,8 @@ def tidy_faults(paths, arguments):
     added, others = ([source for source in each if not source.has_passed()] for each in (added, others))
     count = len(added) + len(others)
     print(f"clang-tidy: checking {count} sources; {left} modified sources are left to ./dev test full", flush=True)
-    # A new source is read alone, which also finds a missing #include.
-    work = batches(others, BATCH_SOURCES_MAX) + batches(added, 1)
+    # A new source is read alone, which also finds a missing #include. The soak part sources-alone does that for all.
+    work = batches(others + added[ALONE_SOURCES_MAX:], BATCH_SOURCES_MAX) + batches(added[:ALONE_SOURCES_MAX], 1)
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
         return [fault for faults in pool.map(tidy, work) for fault in faults]
 
