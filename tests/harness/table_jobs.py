@@ -32,5 +32,5 @@ def is_checked(shown: Json) -> bool:
 
 
 def await_checked(admin: TableAdmin, table: str) -> Json:
-    """An output of `show` for which `is_checked` holds. It asks twice: `show` reads the jobs before the queue."""
-    return wait_for(lambda: shown if is_checked(admin.show(table)) and is_checked(shown := admin.show(table)) else {})
+    """An output of `show` for which `is_checked` holds."""
+    return wait_for(lambda: shown if is_checked(shown := admin.show(table)) else {})

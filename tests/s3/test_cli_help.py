@@ -142,7 +142,8 @@ def test_each_former_name_of_the_remote_ca_option_still_works(helps):
               "replication-target add": "target", "site add": "site", "site set": "site", "oidc add": "provider",
               "metadata backup": "store", "metadata list-backups": "store", "metadata restore": "store",
               "recover": "store"}
-    assert {name for name, text in helps.items() if "--remote-ca-file FILE" in text} >= set(former)
+    without_former_name = {"backup add", "backup list", "backup verify", "backup restore"}
+    assert {name for name, text in helps.items() if "--remote-ca-file FILE" in text} == {*former, *without_former_name}
     for name, word in former.items():
         message = mistake("firn", *name.split(), f"--{word}-ca-file")  # Without its value.
         assert message.startswith("firn: --remote-ca-file"), name

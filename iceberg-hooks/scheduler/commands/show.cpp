@@ -138,6 +138,11 @@ Task<json::object> TableCommands::show(std::string table) {
   json::object out{{"table", found.name}, {"guard", found.row && !found.row->guard_off}};
   if (found.row) out["fully_pinned"] = found.row->fully_pinned;
 
+  // In the order in which a check passes through them, so that a check in progress shows in at least one.
+  CO_TRY_LET(const auto queued, co_await read_entry(context_.metadata, scope, metadata::kTableQueuedKind, key));
+  if (queued) outlook.check_ms = split_timed_key(queued->value).first + context_.options.delay.count();
+  CO_TRY_LET(auto running, co_await find_running_job(context_, scope, key));
+  if (running) outlook.running = running->progress;
   CO_TRY_LET(auto stored, co_await read_record<TableSchedule>(context_.metadata, scope, key));
   TableSchedule schedule = std::move(stored).value_or(TableSchedule());
   if (open) {
@@ -158,10 +163,6 @@ Task<json::object> TableCommands::show(std::string table) {
   } else {
     outlook.obstacle = reason_of(open.error());
   }
-  CO_TRY_LET(const auto queued, co_await read_entry(context_.metadata, scope, metadata::kTableQueuedKind, key));
-  if (queued) outlook.check_ms = split_timed_key(queued->value).first + context_.options.delay.count();
-  CO_TRY_LET(auto running, co_await find_running_job(context_, scope, key));
-  if (running) outlook.running = running->progress;
   if (outlook.obstacle.empty() && schedule.failures > 0) outlook.obstacle = "Backing off. " + schedule.obstacle;
 
   out["policy"] = levels.describe();
