@@ -179,6 +179,14 @@ struct Client::State {
     co_return std::move(transfer->attempt());
   }
 
+  Task<std::unique_ptr<Download>> await_response(std::unique_ptr<StreamedResponse> response) {
+    co_await response->transfer->await_head();
+    if (!response->transfer->has_head()) co_return stream_failure(target, response->transfer->attempt());
+    note_retry_after(response->head());
+    response->rest();
+    co_return std::unique_ptr<Download>(std::move(response));
+  }
+
   const Target target;
   const std::shared_ptr<EventLoop> loop;
   Resolver resolver;
@@ -233,11 +241,25 @@ Task<std::unique_ptr<Download>> Client::download(Request request) {
   CO_TRY(co_await state.admit(response->request, response->slot, state.stream_deadline()));
   const Streaming streaming{.response = true};
   response->transfer = co_await state.connect(response->request, streaming);
-  co_await response->transfer->await_head();
-  if (!response->transfer->has_head()) co_return stream_failure(state.target, response->transfer->attempt());
-  state.note_retry_after(response->head());
-  response->rest();
-  co_return std::unique_ptr<Download>(std::move(response));
+  co_return co_await state.await_response(std::move(response));
+}
+
+Task<std::unique_ptr<Download>> Client::exchange(Request request, std::optional<std::uint64_t> length_bytes,
+                                                 BodyProducer& body) {
+  State& state = *state_;
+  auto response = std::make_unique<StreamedResponse>(state.target, state.connections, std::move(request));
+  CO_TRY(co_await state.admit(response->request, response->slot, state.stream_deadline()));
+  const Streaming streaming{.request_bytes = length_bytes, .response = true, .is_chunked = !length_bytes};
+  response->transfer = co_await state.connect(response->request, streaming);
+  Transfer& transfer = *response->transfer;
+  for (bool more = true; more;) {
+    co_await transfer.await_demand();
+    if (transfer.ended() || transfer.has_head()) break;
+    CO_TRY_LET(const std::span<const ByteView> pieces, co_await body.next());
+    more = !pieces.empty();
+    co_await transfer.write(pieces);
+  }
+  co_return co_await state.await_response(std::move(response));
 }
 
 void Client::close() {

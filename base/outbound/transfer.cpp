@@ -78,6 +78,7 @@ asio::awaitable<void> Transfer::connect(const std::string& address, const Header
 asio::awaitable<void> Transfer::write(std::span<const ByteView> pieces) {
   unsent_ = pieces;
   unsent_offset_ = 0;
+  wrote_last_chunk_ = pieces.empty();
   resume();
   co_await wait_for(Goal::sent);
   unsent_ = {};
@@ -104,8 +105,10 @@ bool Transfer::has_reached(Goal goal) const {
   switch (goal) {
     case Goal::connected:
       return attempt_.sent;
+    case Goal::demand:
+      return paused_ || has_head_;
     case Goal::sent:
-      return unsent_.empty();
+      return unsent_.empty() || (has_head_ && streaming_.response);
     case Goal::head:
       return has_head_;
     case Goal::filled:
@@ -164,7 +167,8 @@ void Transfer::set_connection(const std::string& address) {
   set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
   set(CURLOPT_NOSIGNAL, 1L);
   // libcurl sends any request again, unasked, if a reused connection closes without a response.
-  set(CURLOPT_FRESH_CONNECT, request_.idempotent ? 0L : 1L);
+  const bool is_exchange = streaming_.request() && streaming_.response;
+  set(CURLOPT_FRESH_CONNECT, request_.idempotent || is_exchange ? 0L : 1L);
 }
 
 void Transfer::set_trust() {
@@ -188,9 +192,9 @@ void Transfer::set_request(const Headers& further_headers) {
   set(CURLOPT_URL, (target_.origin.text() + request_.path).c_str());
   set(CURLOPT_PATH_AS_IS, 1L);
   set(CURLOPT_USERAGENT, "firn");
-  if (streaming_.request_bytes) {
+  if (streaming_.request()) {
     set(CURLOPT_UPLOAD, 1L);
-    set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(*streaming_.request_bytes));
+    if (streaming_.request_bytes) set(CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(*streaming_.request_bytes));
     set(CURLOPT_UPLOAD_BUFFERSIZE, kSendBufferBytes);
     set(CURLOPT_CUSTOMREQUEST, request_.method.c_str());
   } else if (request_.method == "HEAD") {
@@ -267,7 +271,7 @@ CURLcode Transfer::trust_system(CURL*, void* context, void*) {
 /// Called before the first byte of the request is written.
 int Transfer::on_connected(void* data, char*, char*, int, int) {
   auto& self = *static_cast<Transfer*>(data);
-  self.attempt_.sent = true;
+  if (std::exchange(self.attempt_.sent, true) && !self.request_.idempotent) return CURL_PREREQFUNC_ABORT;
   const bool has_body = self.streaming_.request_bytes.value_or(self.request_.body.size()) > 0;
   self.trace_phase(has_body ? Trace::Phase::sending : Trace::Phase::waiting);
   self.active_ = SteadyClock::now();
@@ -287,7 +291,10 @@ std::size_t Transfer::on_send(char* buffer, std::size_t, std::size_t size, void*
   if (self.unsent_.empty()) self.wake_.cancel();
   const std::size_t count = size - room.size();
   self.produced_ += count;
-  if (count > 0 || self.produced_ == self.streaming_.request_bytes.value_or(0)) return count;
+  const Streaming& streaming = self.streaming_;
+  const bool is_done =
+      streaming.is_chunked ? self.wrote_last_chunk_ : self.produced_ == streaming.request_bytes.value_or(0);
+  if (count > 0 || is_done) return count;
   self.paused_ = true;
   return CURL_READFUNC_PAUSE;
 }

@@ -35,6 +35,9 @@ struct Attempt {
 struct Streaming {
   std::optional<std::uint64_t> request_bytes;
   bool response = false;
+  bool is_chunked = false;  ///< The request's body is streamed, and has no known length.
+
+  bool request() const { return request_bytes || is_chunked; }
 };
 
 /// Sends one request to one numeric address of the target or its proxy. Destroying it aborts the transfer.
@@ -49,7 +52,9 @@ class Transfer {
 
   /// Starts the transfer, and waits until it has a connection.
   boost::asio::awaitable<void> connect(const std::string& address, const Headers& further_headers);
-  /// Waits until libcurl has copied the pieces.
+  /// Waits until libcurl asks for more of the body, or the response has begun.
+  boost::asio::awaitable<void> await_demand() { return wait_for(Goal::demand); }
+  /// Waits until libcurl has copied the pieces. None end a chunked body.
   boost::asio::awaitable<void> write(std::span<const ByteView> pieces);
   boost::asio::awaitable<void> await_head() { return wait_for(Goal::head); }
   /// Waits until `into` is full. Bytes that arrived before the transfer ended can still be read.
@@ -63,7 +68,7 @@ class Transfer {
   Attempt& attempt() { return attempt_; }
 
  private:
-  enum class Goal : std::uint8_t { connected, sent, head, filled, end };
+  enum class Goal : std::uint8_t { connected, demand, sent, head, filled, end };
   struct StringList {
     void add(const std::string& text);
     std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> list{nullptr, curl_slist_free_all};
@@ -108,6 +113,7 @@ class Transfer {
   std::span<const ByteView> unsent_;
   std::size_t unsent_offset_ = 0;  ///< Within the first piece.
   std::uint64_t produced_ = 0;
+  bool wrote_last_chunk_ = false;
   MutableBytes room_;   ///< The rest of the reader's buffer.
   std::string unread_;  ///< Empty unless `room_` is.
 

@@ -127,6 +127,11 @@ class Client {
   /// Returns when the headers have arrived. If other requests wait for a connection, a download that nobody has read
   /// for a second is aborted with Errc::io_error. Slow readers therefore block nobody, and must be able to resume.
   Task<std::unique_ptr<Download>> download(Request request);
+  /// A download with a streamed request body, which is chunked if it has no length. `body` is read only when the server
+  /// is ready for it, so the request may have an Expect header. The response may begin before the body has ended.
+  /// The request reuses a connection even if it is not idempotent, and then fails rather than being sent twice.
+  Task<std::unique_ptr<Download>> exchange(Request request, std::optional<std::uint64_t> length_bytes,
+                                           BodyProducer& body);
 
   /// Aborts the calls under way. Later ones fail with Errc::cancelled.
   void close();
