@@ -47,6 +47,8 @@ firn_library(gateway
     http/console_call.h
     http/early_answer.cpp
     http/early_answer.h
+    http/forwarding.cpp
+    http/forwarding.h
     http/header_lines.cpp
     http/header_lines.h
     http/input_buffer.h
@@ -65,6 +67,7 @@ firn_library(gateway
     http/proxies.cpp
     http/proxies.h
     http/request_feed.cpp
+    http/request_id.h
     http/request_metrics.cpp
     http/request_metrics.h
     http/request_span.cpp
@@ -122,6 +125,7 @@ firn_library(gateway
     s3/error_reply.cpp
     s3/error_reply.h
     s3/get_object.cpp
+    s3/get_object.h
     s3/handlers.h
     s3/header_value.h
     s3/list_buckets.cpp
@@ -218,6 +222,7 @@ firn_library(gateway
     include/firn/gateway/scrape.h
     include/firn/gateway/server.h
     include/firn/gateway/service.h
+    include/firn/gateway/site_relay.h
     include/firn/gateway/system_tables.h
     include/firn/gateway/table_files.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client minio_features policy push_rules

@@ -32,6 +32,7 @@ Result<json::object> parse_settings(const RouteRequest& request) {
                             {"ca_pem", Shape::string, kOptional},
                             {"buckets", Shape::string_list, kOptional},
                             {"bytes_per_second", Shape::count, kOptional},
+                            {"forward", Shape::boolean, kOptional},
                             {"own_name", Shape::string, kOptional},
                             {"own_url", Shape::string, kOptional},
                             {"own_ca_pem", Shape::string, kOptional},
@@ -57,6 +58,7 @@ replication::SiteChanges changes_of(const json::object& body) {
   if (const auto rate = iceberg::optional_number(body, "bytes_per_second")) {
     changes.bytes_per_second = static_cast<std::uint64_t>(*rate);
   }
+  if (const json::value* forward = find_member(body, "forward")) changes.forwards = forward->get_bool();
   if (find_member(body, "buckets") != nullptr) {
     std::vector<std::string>& buckets = changes.buckets.emplace();
     for (const json::value& name : iceberg::items(body, "buckets")) buckets.emplace_back(name.get_string());
@@ -78,6 +80,7 @@ json::object member_json(const Member& site, json::array warnings) {
           {"all_buckets", site.all_buckets},
           {"buckets", json::array(site.buckets.begin(), site.buckets.end())},
           {"bytes_per_second", site.bytes_per_second},
+          {"forward", site.forwards},
           {"warnings", std::move(warnings)}};
 }
 
@@ -90,6 +93,7 @@ Task<json::object> get_site_status(const RouteRequest&, const replication::Servi
 Task<json::object> add_site(const RouteRequest& request, const replication::Services& services) {
   CO_TRY_LET(const json::object body, parse_settings(request));
   const replication::SiteChanges given = changes_of(body);
+  if (given.forwards) co_return iceberg::invalid("Add the site first, and then set forward.");
   replication::AddSite add{.site = {.name = request.path.name,
                                     .url = given.url.value_or(""),
                                     .ca_pem = given.ca_pem.value_or(""),

@@ -1,5 +1,6 @@
 #include "auth/request_credentials.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "firn/base/try.h"
@@ -9,6 +10,7 @@ namespace firn::gateway {
 void RequestCredentials::begin(identity::Directory* directory, UnixMs now) {
   directory_ = directory;
   now_ = now;
+  blocked_ = {};
   passed_barrier_ = false;
   missed_ = false;
   failure_.reset();
@@ -45,6 +47,9 @@ Result<CredentialPtr> RequestCredentials::look_up(std::string_view access_key, s
 
 Result<CredentialPtr> RequestCredentials::find(std::string_view access_key, std::string_view token) const {
   Result<CredentialPtr> found = look_up(access_key, token);
+  if (!blocked_.empty() && found && *found && (*found)->principal) {
+    if (std::ranges::count(blocked_, (*found)->principal->session.parent_key) > 0) return CredentialPtr();
+  }
   if (found) found_ = *found;
   return found;
 }

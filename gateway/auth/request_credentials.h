@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -25,6 +26,9 @@ class RequestCredentials final : public CredentialSource {
   /// The outcome of a barrier of group 0 that the request has passed for another purpose.
   void note_barrier(Result<> outcome);
 
+  /// These keys and their sessions count as unknown for this request. They must outlive it.
+  void block(std::span<const std::string> keys) { blocked_ = keys; }
+
   Result<CredentialPtr> find(std::string_view access_key, std::string_view token) const override;
   bool missed() const { return missed_; }
   /// Null without a directory.
@@ -44,6 +48,7 @@ class RequestCredentials final : public CredentialSource {
   const RootCredentialSource& root_;
   identity::Directory* directory_ = nullptr;
   UnixMs now_ = 0;
+  std::span<const std::string> blocked_;
   bool passed_barrier_ = false;
   std::optional<Error> failure_;  // The directory cannot be loaded for this request.
   std::optional<Result<CallerCredential>> caller_;

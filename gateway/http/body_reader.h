@@ -35,6 +35,10 @@ class BodyReader final : public RequestBody {
   const std::vector<std::string>& announced_trailers() const override { return announced_trailers_; }
   std::string_view signed_sha256() const override { return signed_sha256_; }
 
+  /// For a forwarded request: the length that the client has stated, which the outer head may not repeat.
+  void state_length(std::optional<std::uint64_t> bytes) { length_bytes_ = bytes; }
+  /// The client sends no body until the first read.
+  bool awaits_continue() const { return continue_wanted_; }
   /// Nothing of this body is left on the wire.
   bool exhausted() const { return framing_.done(); }
   /// Whether reading on to the next request is possible and cheap: the client is not waiting for a 100 Continue that

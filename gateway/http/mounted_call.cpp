@@ -16,6 +16,7 @@
 #include "firn/gateway/authorized_bucket.h"
 #include "firn/gateway/decision_causes.h"
 #include "firn/gateway/scrape.h"
+#include "firn/gateway/site_relay.h"
 #include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
 #include "s3/open_ended.h"
@@ -65,6 +66,7 @@ ServiceRequest service_request(const MountedCall::Parts& parts, std::string peer
                          .directory = sent.directory,
                          .credentials = &sent.access->credentials(),
                          .domains = &parts.context.options.domains};
+  if (sent.relayed != nullptr) request.server_url = &sent.relayed->server_url;
   for (const auto& parameter : sent.query.parameters()) {
     request.parameters.emplace_back(parameter.name, parameter.value);
   }

@@ -42,6 +42,8 @@ class MountedCall {
 
   /// Empty if the service has no route for the request. The handler may replace it.
   std::string_view operation() const { return operation_; }
+  /// Empty if the request names none.
+  std::string_view bucket() const { return route_ ? std::string_view(route_->bucket) : std::string_view(); }
   /// Set by a service that renders its own errors.
   std::string_view error_code() const { return error_code_; }
   /// Leaves the identity anonymous on a public route.

@@ -92,6 +92,11 @@ class HttpServer final : public Server {
     context_.security = security;
   }
 
+  void connect_sites(SiteRelay& relay) override {
+    FIRN_ASSERT(!context_.serving.load());
+    context_.relay = &relay;
+  }
+
   void serve(objects::Store& store, RootCredential root, AdminHandler* admin) override {
     credentials_.replace(std::move(root.access_key), std::move(root.secret_key));
     if (root.needs_private_client) context_.allowed_clients = private_networks();

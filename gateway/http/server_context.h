@@ -28,7 +28,7 @@ struct S3Protocol {
 };
 
 /// State shared by all threads and sessions of a server, which it outlives. Constant except for atomics and counters,
-/// and for `store`, `security` and `mounts` until `serving` is set.
+/// and for `store`, `relay`, `security` and `mounts` until `serving` is set.
 struct ServerContext {
   Server::Options options;
   S3Protocol protocol;
@@ -44,6 +44,7 @@ struct ServerContext {
   /// For bodies that are read before their sender is authenticated, so that they cannot starve the others.
   DocumentMemory unverified_documents = {};
   Security security = {};
+  SiteRelay* relay = nullptr;
   TrustedProxies proxies = {};
   std::string default_cors = {};
   std::optional<TrustedProxies> allowed_clients = {};  ///< Unset: all. Constant once `serving` is set.

@@ -8,6 +8,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/gateway/scrape.h"
+#include "firn/gateway/site_relay.h"
 #include "http/server_context.h"
 
 namespace firn::gateway {
@@ -68,6 +69,14 @@ class HealthService final : public Service {
     const bool serving = context_.serving.load();
     if (request.path == "/live") co_return serving ? ServiceResponse{} : offline(200);
     if (!serving) co_return offline(kUnavailable);
+    if (request.path == "/writer") {
+      if (!context_.health.ready()) co_return offline(kUnavailable);
+      const std::string* const parameter = request.parameter("bucket");
+      const std::string bucket = parameter != nullptr ? *parameter : std::string();
+      Result<bool> writes = true;
+      if (context_.relay != nullptr) writes = co_await context_.relay->writes(bucket);
+      co_return writes.value_or(false) ? ServiceResponse{} : ServiceResponse{.status = kUnavailable};
+    }
     const ClusterProbe probe{.read = request.path == "/cluster/read",
                              .maintenance = is_true(request, "maintenance"),
                              .distributed = is_true(request, "distributed")};
@@ -119,6 +128,7 @@ ServiceResponse scrape_response(std::string text) {
 }
 
 bool is_health_probe(const Request& request) {
+  if (request.raw_path == "/firn/health/writer") return is_get_or_head(request) && names_reserved_bucket(request);
   return std::ranges::find(kProbePaths, request.raw_path) != kProbePaths.end() && is_get_or_head(request) &&
          (names_reserved_bucket(request) || !is_signed(request));
 }

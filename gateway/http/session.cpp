@@ -7,11 +7,11 @@
 #include <exception>
 #include <utility>
 
-#include "firn/base/digest.h"
 #include "firn/base/log.h"
 #include "firn/objects/store.h"
 #include "http/logged_text.h"
 #include "http/mounted_call.h"
+#include "http/request_id.h"
 #include "http/response_head.h"
 #include "http/target.h"
 #include "s3/authorization.h"
@@ -29,20 +29,6 @@ constexpr std::string_view kConsoleApi = "/api/";
 constexpr unsigned kFirstError = 400;
 constexpr unsigned kFirstServerError = 500;
 constexpr unsigned kStatusNotImplemented = 501;  // Caused by the request, and not a server fault.
-
-/// Ids unique enough to find one request in a log: a random start per thread, then SplitMix64.
-std::uint64_t next_request_number() {
-  thread_local std::uint64_t state = [] {
-    std::uint64_t random = 0;
-    fill_random(std::as_writable_bytes(std::span(&random, 1)));
-    return random;
-  }();
-  state += 0x9E3779B97F4A7C15ULL;
-  std::uint64_t mixed = state;
-  mixed = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9ULL;
-  mixed = (mixed ^ mixed >> 27) * 0x94D049BB133111EBULL;
-  return mixed ^ mixed >> 31;
-}
 
 /// The address in "10.0.0.1:4711" or "[::1]:4711".
 std::string_view address_of(std::string_view peer) {
@@ -64,12 +50,12 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
       feed_(request_feed()),
       connection_(std::move(transport), context.clock),
       access_(request_, context.root, decisions_),
+      forwarding_(request_, head_, body_, host_bucket_),
       peer_(connection_.transport().peer()),
       peer_is_proxy_(context.proxies.contains(address_of(peer_))) {
   sessions_.waiting.push_back(*this);
   context_.metrics.connections().add(1);
   request_.headers = &MessageHead::no_fields();
-  request_.tls = !context_.options.tls_certificate_path.empty();
   request_.region = context_.options.region;
   request_.default_cors = context_.default_cors;
   request_.documents = &context_.documents;
@@ -167,6 +153,7 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
 boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) {
   Reply reply;
   if (head == HeadOutcome::complete) {
+    if (begun && forwarding_.is_envelope()) begun = co_await unwrap_request();
     reply = co_await reply_to_request(begun);
   } else {
     reply = failure_reply(begun.error());
@@ -186,17 +173,14 @@ boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) 
   co_return usable;
 }
 
-bool Session::reusable() const { return body_ && head_.keep_alive() && !finishing_ && body_->worth_draining(); }
+bool Session::reusable() const {
+  return body_ && (head_.keep_alive() || request_.relayed != nullptr) && !finishing_ && body_->worth_draining();
+}
 
 void Session::name_request() {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
   request_.host_id = context_.host_id;
-  request_.request_id.resize(16);
-  std::uint64_t number = next_request_number();
-  for (char& digit : request_.request_id) {
-    digit = kDigits[number >> 60];
-    number <<= 4;
-  }
+  assign_request_id(request_.request_id);
+  forwarding_.reset();
   request_.received_ms = context_.clock.now_unix_ms();
   begun_ = context_.clock.steady_now();
   early_.reset(begun_);
@@ -233,6 +217,10 @@ Result<> Session::begin_request() {
   if (!parsed) return parsed;
   operation_ = kUnrouted;
   body_.emplace(connection_, head_, [this] { access_.buckets().expire_token(); });
+  return read_target();
+}
+
+Result<> Session::read_target() {
   request_.method = head_.method();
   request_.headers = &head_.fields();
   request_.body = &*body_;
@@ -242,6 +230,7 @@ Result<> Session::begin_request() {
   request_.raw_path = target->raw_path;
   raw_query_ = target->raw_query;
   if (console_ == nullptr) host_bucket_ = bucket_of_host(head_.host(), context_.options.domains);
+  if (request_.relayed != nullptr) host_bucket_ = request_.relayed->host_bucket;
   if (console_ != nullptr) remove_console_path();
   is_console_api_ = console_ != nullptr && request_.raw_path.starts_with(kConsoleApi);
   if (is_console_api_) request_.raw_path.remove_prefix(kConsoleApi.size() - 1);
@@ -277,11 +266,16 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   }
   try {
     const Operation& unverified = routed();
+    const KnownBucket* known = nullptr;
     if (unverified.scope != Scope::service) {
       // This lookup is also the barrier after which the directory has every acknowledged revocation.
       metadata::ReadToken& token = access_.buckets().read_token();
       auto bucket = co_await request_.store->find_bucket(request_.bucket, &token);
-      access_.buckets().note(request_.bucket, std::move(bucket), token);
+      known = &access_.buckets().note(request_.bucket, std::move(bucket), token);
+    }
+    if (forwarding_.concerns(known) && !stays_at_site(unverified)) {
+      auto forwarded = co_await forwarding_.forward(known, &unverified);
+      if (!forwarded || *forwarded) co_return forwarded ? **std::move(forwarded) : failure_reply(forwarded.error());
     }
     auto operation = admit(unverified);
     if (access_.credentials().missed()) {
@@ -296,6 +290,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
     }
     if (!operation) co_return failure_reply(operation.error());
     auto reply = co_await run_operation(**operation, request_);
+    if (reply.code() == Errc::read_only_replica) reply = co_await forwarding_.as_retryable(reply.error());
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
   } catch (const std::exception& thrown) {
     co_return failure_reply(thrown_error(thrown));
@@ -307,6 +302,10 @@ boost::asio::awaitable<Reply> Session::reply_from_mount() {
     const RequestToSign to_sign = signed_parts();
     MountedCall call({context_, *mount_, request_, to_sign, *body_}, peer_);
     if (!call.operation().empty()) operation_ = call.operation();
+    if (mount_->follows_writer && !call.bucket().empty()) {
+      auto forwarded = co_await forwarding_.forward(call.bucket());
+      if (!forwarded || *forwarded) co_return forwarded ? **std::move(forwarded) : failure_reply(forwarded.error());
+    }
     if (console_ == nullptr && mount_->authentication == Authentication::bearer_or_sigv4) {
       cors_headers_ = catalog_cors_headers(request_);
       if (request_.method == Verb::options && !cors_headers_.empty()) co_return Reply{.status = 204};
@@ -317,6 +316,7 @@ boost::asio::awaitable<Reply> Session::reply_from_mount() {
     auto reply = co_await call.respond();
     if (!call.operation().empty()) operation_ = call.operation();
     error_code_ = call.error_code();
+    if (mount_->follows_writer && !reply) reply = co_await forwarding_.as_retryable(reply.error());
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
   } catch (const std::exception& thrown) {
     co_return failure_reply(thrown_error(thrown));
@@ -348,13 +348,16 @@ void Session::log_refusal(const Error& failure) {
 }
 
 void Session::write_head(Reply& reply, std::optional<std::uint64_t> content_length) {
-  if (console_ != nullptr) {
+  Reply envelope;
+  if (request_.relayed != nullptr) {
+    envelope = forwarding_.wrap(reply, content_length, std::exchange(cors_headers_, {}));
+  } else if (console_ != nullptr) {
     guard_console_reply(reply);
   } else if (context_.options.sandboxes_responses) {
     reply.add("Content-Security-Policy", "sandbox");
   }
   out_.clear();
-  append_response_head(out_, reply,
+  append_response_head(out_, request_.relayed != nullptr ? envelope : reply,
                        {.request_id = request_.request_id,
                         .host_id = context_.host_id,
                         .now = context_.clock.now_unix_ms(),

@@ -13,6 +13,7 @@
 #include "http/body_reader.h"
 #include "http/connection.h"
 #include "http/early_answer.h"
+#include "http/forwarding.h"
 #include "http/message_head.h"
 #include "http/server_context.h"
 #include "s3/operation.h"
@@ -80,6 +81,10 @@ class Session : public SessionHook {
   /// For a browser that opens the root of the S3 port.
   std::optional<Reply> redirect_to_console();
   Result<> begin_request();
+  /// Fills the request from `head_`.
+  Result<> read_target();
+  /// Goes on with the client's request if another site has forwarded one.
+  Task<> unwrap_request();
   RequestToSign signed_parts() const;
   /// Sets the source address, and how the request arrived.
   void note_arrival(bool serving);
@@ -119,6 +124,7 @@ class Session : public SessionHook {
   Request request_;
   DecisionLog decisions_;
   RequestAccess access_;
+  Forwarding forwarding_;
   EarlyAnswer early_;
   trace::Span span_;
   std::string out_;  // The response's head; reused.

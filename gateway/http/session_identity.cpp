@@ -18,8 +18,8 @@ namespace {
 /// A denial need not end a request: it may lose only an option, such as a bypass, or be one of several probes.
 const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status) {
   constexpr unsigned kForbidden = 403;
-  constexpr unsigned kUnavailable = 503;
-  if ((status == kForbidden || status == kUnavailable) && !checks.empty() && !checks.back().allowed) {
+  constexpr unsigned kServiceUnavailable = 503;
+  if ((status == kForbidden || status == kServiceUnavailable) && !checks.empty() && !checks.back().allowed) {
     return &checks.back();
   }
   const auto found = std::ranges::find(checks, true, &AuditCheck::allowed);
@@ -29,18 +29,33 @@ const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned st
 
 }  // namespace
 
+Task<> Session::unwrap_request() {
+  if (console_ != nullptr || !context_.serving.load() || context_.relay == nullptr) co_return Unit{};
+  CO_TRY_LET(const bool is_relayed, co_await forwarding_.unwrap(*context_.relay));
+  if (!is_relayed) co_return Unit{};
+  CO_TRY(read_target());
+  co_return forwarding_.check_sender();
+}
+
 void Session::note_arrival(bool serving) {
   if (serving) {
     // The server may have begun to serve since the request was named.
     if (access_.security().directory != context_.security.directory) access_.reset(context_.security);
     request_.store = context_.store;
+    if (console_ == nullptr) request_.relay = context_.relay;
     request_.has_well_known_root = context_.allowed_clients.has_value();
   }
   request_.directory = access_.security().directory;
   Arrival& arrival = access_.arrival();
   arrival.head = request_.headers;
-  arrival.secure = request_.tls;
-  if (peer_is_proxy_) {
+  arrival.secure = request_.tls = !context_.options.tls_certificate_path.empty();
+  if (const RelayedRequest* const relayed = request_.relayed) {
+    access_.credentials().block(relayed->blocked_keys);
+    request_.source_address = relayed->source_address;
+    request_.tls = relayed->tls;
+    arrival.secure = relayed->secure;
+    arrival.tls_version = relayed->tls_version;
+  } else if (peer_is_proxy_) {
     forwarded_for_ = context_.proxies.client_of(*request_.headers, request_.source_address);
     request_.source_address = forwarded_for_;
     arrival.secure = was_forwarded_securely(*request_.headers, request_.tls);
@@ -149,7 +164,8 @@ void Session::report(std::uint64_t received_bytes, std::chrono::nanoseconds dura
       .received_bytes = received_bytes,
       .sent_bytes = sent_bytes_,
       .duration = duration};
-  if (AuditSink* const audit = access_.security().audit) audit->record(record);
+  AuditSink* const audit = access_.security().audit;
+  if (audit != nullptr && !forwarding_.was_forwarded()) audit->record(record);
   if (feed_.is_watched()) {
     const std::optional<trace::Parent> traced = span_.context().as_parent();
     feed_.publish(record, traced ? trace::to_string(traced->trace) : std::string());

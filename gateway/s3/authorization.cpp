@@ -163,6 +163,7 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
   if (found != nullptr && found->access != metadata::BucketAccess::writable && changes_replicated_state(operation)) {
     CO_TRY(co_await metadata::check_writable(metadata_of(request), *found));
   }
+  if (operation.rules.source == SourceRights::read) CO_TRY(co_await check_source_is_current(request));
   const auto start = std::chrono::steady_clock::now();
   Result<Reply> reply = co_await operation.handle(request);
   request.quota_share.reset();

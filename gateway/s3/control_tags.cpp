@@ -73,7 +73,7 @@ Task<> update_tags(objects::Store& store, BucketId bucket, const std::vector<std
 
 bool is_s3_control_request(const Request& request) { return request.has_header("x-amz-account-id"); }
 
-Mount ControlTagsService::mount() { return {"/v20180820", Authentication::s3_header, this, error_response}; }
+Mount ControlTagsService::mount() { return {"/v20180820", Authentication::s3_header, this, error_response, true}; }
 
 Result<ServiceRoute> ControlTagsService::route(const ServiceRequest& request) const {
   const auto* const row = std::ranges::find(kRows, request.method, &Row::method);

@@ -2,6 +2,7 @@
 
 #include "firn/base/percent_decoding.h"
 #include "firn/base/try.h"
+#include "firn/gateway/site_relay.h"
 #include "firn/metadata/dialect.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
@@ -66,6 +67,24 @@ Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus) {
 boost::asio::awaitable<void> load_source_bucket(const Request& request) {
   const auto source = parse_copy_source(request.header("x-amz-copy-source"));
   if (source) co_await request.access->buckets().load(source->bucket);
+}
+
+Task<> check_source_is_current(const Request& request) {
+  const auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  if (request.relay == nullptr || !source || source->bucket == request.bucket) co_return Unit{};
+  const KnownBucket* const bucket = co_await request.access->buckets().load(source->bucket);
+  if (!bucket->found) co_return Unit{};
+  metadata::Client& client = request.access->buckets().client();
+  if (bucket->found->access == metadata::BucketAccess::writable) {
+    if (request.relayed != nullptr) CO_TRY(co_await request.relay->check_decides(client, source->bucket));
+    co_return Unit{};
+  }
+  if (request.relayed == nullptr) {
+    CO_TRY_LET(const bool forwards, co_await request.relay->forwards(client));
+    if (!forwards) co_return Unit{};
+  }
+  co_return client_error(Errc::invalid_request,
+                         "Different sites write the source and the target. Download the object and upload it.");
 }
 
 Result<SourceName> copy_source_of(const Request& request) {

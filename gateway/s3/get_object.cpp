@@ -1,7 +1,12 @@
+#include "s3/get_object.h"
+
+#include <fmt/format.h>
+
 #include "firn/base/digest.h"
 #include "firn/base/retry.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
+#include "firn/gateway/site_relay.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "s3/authorization.h"
@@ -143,6 +148,16 @@ ExpiringObject expiring(const metadata::Object& object) {
 
 }  // namespace
 
+std::string version_mark(std::string_view key, const metadata::Object& object) {
+  const std::string text = fmt::format("{} {} {} {} {}", metadata::to_string(object.version), object.etag,
+                                       object.modified_ms, object.size_bytes, key);
+  return sha256(as_bytes(text));
+}
+
+std::unique_ptr<ReplyBody> body_of(std::unique_ptr<objects::ObjectReader> reader) {
+  return std::make_unique<ObjectBody>(std::move(reader));
+}
+
 // GetObject. The record determines the response head. If its data is gone before the first byte is read, the object was
 // replaced or moved to a tier, and the request is retried for the same version id.
 Task<Reply> get_object(Request& request) {
@@ -157,15 +172,19 @@ Task<Reply> get_object(Request& request) {
     CO_TRY(admit(request, found.object, customer_key));
     Answer answer = answer_for(request, found.object, version);
     if (!answer.range) co_return std::move(answer.reply);
-    CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));
-    const auto prepared = co_await reader->prepare();
-    if (retry.again_on(prepared, Errc::not_found)) continue;
-    CO_TRY(prepared);
+    if (request.relayed != nullptr && request.relayed->local_version == version_mark(request.key, found.object)) {
+      request.local_range = answer.range;
+    } else {
+      CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));
+      const auto prepared = co_await reader->prepare();
+      if (retry.again_on(prepared, Errc::not_found)) continue;
+      CO_TRY(prepared);
+      answer.reply.stream = body_of(std::move(reader));
+    }
     if (may_expire(request, bucket, found.object))
       co_await add_expiration(request, bucket, expiring(found.object), answer.reply);
     if (may_replicate(request, bucket)) co_await add_replication_status(request, bucket, found.object, answer.reply);
     report_read(request, events::EventType::got, found.object);
-    answer.reply.stream = std::make_unique<ObjectBody>(std::move(reader));
     co_return std::move(answer.reply);
   }
 }

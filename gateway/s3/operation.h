@@ -59,7 +59,7 @@ struct AccessRules {
   BucketUse bucket = BucketUse::uses;
   bool has_keys_in_body = false;   ///< The handler checks each key.
   bool has_document_keys = false;  ///< Its document gives condition keys for an existing object.
-  bool is_local = false;           ///< It changes only one site's state, so a replica accepts it.
+  bool is_local = false;           ///< It concerns only one site's state, so a replica accepts it.
 };
 
 /// One S3 operation: what the router, the authoriser, the body reader, the access log and the metrics need to know.

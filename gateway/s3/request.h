@@ -12,6 +12,7 @@
 
 #include "firn/base/buffer.h"
 #include "firn/base/clock.h"
+#include "firn/base/ids.h"
 #include "firn/base/result.h"
 #include "firn/gateway/authorizer.h"
 
@@ -32,7 +33,9 @@ namespace firn::gateway {
 class DocumentMemory;
 class LifecycleCache;
 struct Operation;
+struct RelayedRequest;
 class RequestAccess;
+class SiteRelay;
 
 using Fields = boost::beast::http::fields;
 using Verb = boost::beast::http::verb;
@@ -101,10 +104,13 @@ struct Request {
   std::string_view default_cors;             ///< The stored rules for buckets that have none. Empty: none.
   UnixMs received_ms = 0;
   objects::Store* store = nullptr;
-  DocumentMemory* documents = nullptr;  ///< Outlives the request.
-  RequestAccess* access = nullptr;      ///< See s3/authorization.h.
-  LifecycleCache* lifecycle = nullptr;  ///< Outlives the request.
-  std::string_view source_address;      ///< The client's IP address.
+  DocumentMemory* documents = nullptr;        ///< Outlives the request.
+  RequestAccess* access = nullptr;            ///< See s3/authorization.h.
+  LifecycleCache* lifecycle = nullptr;        ///< Outlives the request.
+  std::string_view source_address;            ///< The client's IP address.
+  SiteRelay* relay = nullptr;                 ///< Null on the console's port, which serves only this site's state.
+  const RelayedRequest* relayed = nullptr;    ///< Set if another site has forwarded the request.
+  std::optional<ByteRange> local_range = {};  ///< Set by GetObject if that site sends these bytes itself.
   // Set by run_operation, and valid while the handler runs.
   const Operation* operation = nullptr;
   const Result<metadata::Bucket>* found_bucket = nullptr;  ///< Null for CreateBucket and operations on the service.

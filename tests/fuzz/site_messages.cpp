@@ -6,6 +6,7 @@
 
 #include "feed/bodies.h"
 #include "firn/base/assert.h"
+#include "firn/gateway/site_relay.h"
 #include "firn/replication/call_codec.h"
 #include "firn/replication/feed.h"
 #include "firn/replication/summary.h"
@@ -36,6 +37,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   (void)parse_head<RequestHead>(bytes);
   (void)parse_head<ResponseHead>(bytes);
   round_trip<CallFailure>(bytes);
+  round_trip<firn::gateway::RelayedRequest>(bytes);
+  round_trip<firn::gateway::RelayedResponse>(bytes);
   round_trip<ReadBytes>(bytes);
   round_trip<BodyToken>(bytes);
   round_trip_calls<BeginSync, ReadLog, ReadSettings, ReadVersions, ReadBodies, ReadDelta, ReadSummary, HashRanges>(

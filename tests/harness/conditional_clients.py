@@ -15,12 +15,15 @@ import time
 
 from harness import sigv4
 from harness.client_threads import ClientThreads
+from harness.wire import Wire
 
 SMALL, LARGE = 40, 20_000  # Inline, and of one stripe.
 
 
 class Clients(ClientThreads):
     """Threads that ask until `writes` conditional puts and deletes are noted. `disturb` may kill the server and start it again."""
+
+    unknown_statuses = ()  # A response with one of these says nothing about the request's effect.
 
     def __init__(self, server, bucket, seed, keys=4, clients=16):
         super().__init__(clients)
@@ -163,11 +166,16 @@ class OneClient:
         self.signer.authorize(method, path, list(query), headers, hashlib.sha256(body).hexdigest())
         if self.connection is None or self.start != self.all.starts:
             self.start = self.all.starts
-            self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+            self.connection = Wire(f"{self.all.server.scheme}://127.0.0.1:{port}", "", "",
+                                   ca_file=self.all.server.ca_file).connect()
         try:
             self.connection.request(method, path + (f"?{sigv4.canonical_query(query)}" if query else ""), body, headers)
             answer = self.connection.getresponse()
-            return answer.status, answer.getheader("etag", ""), answer.read()
+            content = answer.read()
+            if answer.status not in self.all.unknown_statuses:
+                return answer.status, answer.getheader("etag", ""), content
+            time.sleep(0.2)
+            return None
         except (OSError, http.client.HTTPException):
             self.connection.close()
             self.connection = None

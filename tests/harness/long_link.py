@@ -49,6 +49,10 @@ class LongLink:
         """Takes `rtt_ms`, `up`, and more `routes`."""
         self.call(**settings)
 
+    def close_connections(self):
+        """What is on its way is lost. New connections work."""
+        self.call(close=True)
+
     def counts(self):
         """`connections`, `bytes_out` (to the target) and `bytes_back`. For plain HTTP also `requests`, each method, and
         `peak`: the most requests that waited for a response at once."""
@@ -75,6 +79,7 @@ class Relays:
     def __init__(self, loop):
         self.loop, self.rtt_ms, self.up = loop, 0, True
         self.counts, self.waiting, self.servers = collections.Counter(), set(), []
+        self.ends = set()
 
     async def serve(self):
         """Answers each line of standard input, until that is closed."""
@@ -82,6 +87,9 @@ class Relays:
             command = json.loads(line)
             self.rtt_ms, self.up = command.get("rtt_ms", self.rtt_ms), command.get("up", self.up)
             ports = [await self.listen(*route) for route in command.get("routes", [])]
+            for end in list(self.ends) if command.get("close") else []:
+                end.line.clear()
+                end.transport.close()
             print(json.dumps({"ports": ports, "counts": self.counts}), flush=True)
             if command.get("reset"):
                 self.counts.clear()
@@ -105,6 +113,7 @@ class End(asyncio.Protocol):
 
     def connection_made(self, transport):
         self.transport = transport
+        self.relays.ends.add(self)
         transport.get_extra_info("socket").setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
     def data_received(self, data):
@@ -120,6 +129,7 @@ class End(asyncio.Protocol):
 
     def connection_lost(self, _):
         self.lost = True
+        self.relays.ends.discard(self)
         self.resume_writing()
         self.send(b"")
 

@@ -8,7 +8,8 @@
 
 namespace firn::server {
 
-ReplicationServices::ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake)
+ReplicationServices::ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake,
+                                         std::string server_url)
     : node_(node),
       peers_(node.runtime(), node.store().metadata()),
       identities_(directory),
@@ -18,6 +19,7 @@ ReplicationServices::ReplicationServices(Node& node, identity::Directory& direct
                 .peers = peers_,
                 .identities = identities_},
       service_(services_, calls_),
+      relay_(replication::make_relay(services_, std::move(server_url))),
       followers_(services_),
       reconciler_(services_, followers_),
       pusher_(node.runtime(), node.store()),
@@ -28,6 +30,7 @@ ReplicationServices::ReplicationServices(Node& node, identity::Directory& direct
   replication::serve_summaries(calls_, services_);
   replication::serve_failover(calls_, services_);
   replication::serve_identities(calls_, services_);
+  replication::serve_relay(calls_, services_);
 }
 
 void ReplicationServices::start() {

@@ -7,6 +7,7 @@
 #include "firn/replication/followers.h"
 #include "firn/replication/peers.h"
 #include "firn/replication/reconciler.h"
+#include "firn/replication/relay.h"
 #include "firn/replication/site_service.h"
 
 namespace firn::server {
@@ -17,7 +18,7 @@ class Node;
 /// step.
 class ReplicationServices {
  public:
-  ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake);
+  ReplicationServices(Node& node, identity::Directory& directory, const jobs::Brake& brake, std::string server_url);
 
   /// From the main thread, before the node serves requests.
   void start();
@@ -25,6 +26,7 @@ class ReplicationServices {
   void stop();
 
   gateway::Mount mount() { return service_.mount(); }
+  gateway::SiteRelay& relay() { return *relay_; }
   const replication::Services& sites() const { return services_; }
   push::Pusher& pusher() { return pusher_; }
   importing::Importer& importer() { return importer_; }
@@ -37,6 +39,7 @@ class ReplicationServices {
   const replication::Services services_;
   replication::Calls calls_;
   replication::SiteService service_;
+  const std::unique_ptr<gateway::SiteRelay> relay_;
   replication::Followers followers_;
   replication::Reconciler reconciler_;
   push::Pusher pusher_;

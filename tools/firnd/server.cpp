@@ -319,8 +319,9 @@ void Process::create_buckets(const config::Services& services) {
 /// Before the other jobs start: a former writer must first learn that it is fenced.
 void Process::start_replication() {
   deletion_.emplace(node_, config_, [cluster = node_.cluster()] { return clock_is_right(cluster); });
-  replication_.emplace(node_, security_.directory(), deletion_->brake());
+  replication_.emplace(node_, security_.directory(), deletion_->brake(), config_.server_url);
   gateway_->mount(replication_->mount());
+  gateway_->connect_sites(replication_->relay());
   replication_->start();
 }
 

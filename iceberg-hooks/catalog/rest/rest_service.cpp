@@ -248,7 +248,7 @@ RestService::RestService(Runtime& runtime, objects::Store& store, Catalog& catal
 RestService::~RestService() = default;
 
 gateway::Mount RestService::mount() {
-  return {"/_iceberg", gateway::Authentication::bearer_or_sigv4, this, rest::error_response};
+  return {"/_iceberg", gateway::Authentication::bearer_or_sigv4, this, rest::error_response, true};
 }
 
 Result<gateway::ServiceRoute> RestService::route(const gateway::ServiceRequest& request) const {
@@ -283,7 +283,8 @@ Task<gateway::ServiceResponse> RestService::handle(const gateway::ServiceRequest
                                                    const gateway::ServiceRoute& route) {
   const rest::Route& row = rest::kRoutes[route.index];
   metadata::RequestClient& client = gateway::metadata_of(request);
-  Call call{runtime_, store_, client, catalog_, *plans_, region_, request, row.action, s3_url_};
+  const std::string& s3_url = request.server_url != nullptr ? *request.server_url : s3_url_;
+  Call call{runtime_, store_, client, catalog_, *plans_, region_, request, row.action, s3_url};
   call.caller.request_client = &client;
   if (route.is_public) co_return co_await row.handler(call);
 

@@ -13,6 +13,7 @@
 #include "firn/replication/identities.h"
 #include "firn/replication/peers.h"
 #include "firn/replication/site_admin.h"
+#include "relay/relay_setting.h"
 
 namespace firn::replication {
 namespace {
@@ -83,6 +84,10 @@ void apply_changes(const SiteChanges& changes, Member& member) {
   member.ca_pem = changes.ca_pem.value_or(member.ca_pem);
   member.bytes_per_second = changes.bytes_per_second.value_or(member.bytes_per_second);
   ++member.revision;
+  if (changes.forwards) {
+    member.forwards = *changes.forwards;
+    member.forwards_revision = member.revision;
+  }
   if (changes.buckets) {
     member.buckets = *changes.buckets;
     member.all_buckets = member.buckets.empty();
@@ -180,17 +185,26 @@ Task<ChangedSite> change_member(const Services& services, std::string name, Site
   CO_TRY(check_membership(membership));
   CO_TRY_LET(const Member* before, find_member(membership.set, name));
   if (changes.buckets) CO_TRY(check_may_change_lists(membership));
+  if (changes.forwards && !membership.own().all_buckets)
+    co_return conflict("set --forward at a site that takes all buckets");
   ChangedSite changed{.site = *before};
   apply_changes(changes, changed.site);
   CO_TRY(check_member(changed.site));
   if (changes.buckets && !changed.site.all_buckets)
     CO_TRY(co_await check_bucket_list(services, membership, changed.site));
+  if (changes.forwards == true) CO_TRY(co_await check_sites_can_forward(services, membership));
   const std::function<Result<>(SiteSet&)> change = [&](SiteSet& set) -> Result<> {
     TRY_LET(Member* const member, find_member(set, name));
+    // A site that was added with http:// must not prevent unrelated changes.
+    const bool had_routes = check_routes(set).has_value();
     apply_changes(changes, *member);
-    return {};
+    changed.site = *member;
+    return had_routes || changes.forwards == true ? check_routes(set) : Result<>();
   };
-  CO_TRY(co_await change_site_set(services.metadata, change));
+  CO_TRY_LET(membership, co_await change_site_set(services.metadata, change));
+  if (changes.forwards) {
+    CO_TRY_LET(changed.problem, co_await await_setting(services, membership, changed.site));
+  }
   if ((changes.url || changes.ca_pem) && changed.site.id != membership.self) {
     const ReadSummary request;
     const auto summary = co_await services.peers.call(changed.site, request);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "firn/base/try.h"
@@ -43,6 +44,8 @@ Member merged(const Member& own, const Member& theirs) {
   member.all_buckets = listed.all_buckets;
   member.buckets = listed.buckets;
   member.list_revision = listed.list_revision;
+  std::tie(member.forwards_revision, member.forwards) =
+      std::max(std::pair(own.forwards_revision, own.forwards), std::pair(theirs.forwards_revision, theirs.forwards));
   return member;
 }
 
@@ -101,7 +104,7 @@ Result<> check_member(const Member& member) {
     if (!objects::check_bucket_name(bucket)) return invalid("invalid bucket name: " + bucket.substr(0, kUrlBytesMax));
   }
   if (member.public_key.size() != kPublicKeyBytes || member.revision > kRevisionMax ||
-      member.list_revision > member.revision) {
+      std::max(member.list_revision, member.forwards_revision) > member.revision) {
     return invalid(fmt::format("site {} has an invalid key or revision", member.name));
   }
   return {};
@@ -128,6 +131,8 @@ void set_removed(Member& member, bool removed) {
   member.removed = removed;
   member.revision = (member.revision / kRemovalStep + 1) * kRemovalStep;
   member.list_revision = member.revision;
+  member.forwards = false;
+  member.forwards_revision = member.revision;
   if (!removed) return;
   member.ca_pem.clear();
   member.buckets.clear();

@@ -57,7 +57,8 @@ json::object to_json(const MemberStatus& site) {
           {"problem", site.problem},
           {"all_buckets", site.member.all_buckets},
           {"buckets", json::array(site.member.buckets.begin(), site.member.buckets.end())},
-          {"bytes_per_second", site.member.bytes_per_second}};
+          {"bytes_per_second", site.member.bytes_per_second},
+          {"forward", site.member.forwards}};
 }
 
 json::object to_json(const LocalBucket& bucket) {

@@ -1,5 +1,6 @@
 #include "transport/envelope.h"
 
+#include <fmt/format.h>
 #include <openssl/evp.h>
 
 #include <algorithm>
@@ -8,6 +9,7 @@
 #include <map>
 
 #include "firn/base/assert.h"
+#include "firn/base/random_bytes.h"
 #include "firn/replication/peers.h"
 
 namespace firn::replication {
@@ -107,6 +109,42 @@ std::string sign_request(std::string_view key, std::string_view head, std::strin
 
 std::string sign_response(std::string_view key, std::string_view head, std::string_view request_signature) {
   return to_hex(hmac_sha256(key, joined({"response", head, request_signature})));
+}
+
+std::string format_request_head(const Membership& membership, const Member& peer, bool once) {
+  return format_head(RequestHead{.version = kProtocolVersion,
+                                 .set = membership.set.id,
+                                 .sender = membership.self,
+                                 .receiver = peer.id,
+                                 .time_ms = system_clock_source().now_unix_ms(),
+                                 .nonce = random_uuid(),
+                                 .once = once});
+}
+
+Sender verify_request(const Membership* membership, std::string_view head, std::string_view signature,
+                      std::string_view call, std::string_view body) {
+  const auto parsed = parse_head<RequestHead>(head);
+  if (head.empty() || !parsed) return {.rejection = rejected::kMalformed};
+  if (parsed->version != kProtocolVersion) return {.rejection = rejected::kVersion};
+  if (membership == nullptr) return {.rejection = rejected::kNoSet};
+  if (parsed->set != membership->set.id) return {.rejection = rejected::kOtherSet};
+  if (parsed->receiver != membership->self) return {.rejection = rejected::kOtherSite};
+  const auto member = std::ranges::find(membership->set.members, parsed->sender, &Member::id);
+  if (member == membership->set.members.end() || member->id == membership->self) {
+    return {.rejection = rejected::kUnknownCaller};
+  }
+  auto key = shared_key(*membership, *member);
+  if (!key || !equal_in_constant_time(signature, sign_request(*key, head, call, body))) {
+    return {.rejection = rejected::kSignature};
+  }
+  return {.member = &*member, .head = *parsed, .key = *std::move(key)};
+}
+
+Result<> check_clocks(const Membership& membership, const Sender& sender, UnixMs now_ms) {
+  if (sender.head.time_ms >= now_ms - kClockSkewMaxMs && sender.head.time_ms <= now_ms + kClockSkewMaxMs) return {};
+  return client_error(Errc::request_time_too_skewed,
+                      fmt::format("the clocks of the sites {} and {} differ by more than {} minutes",
+                                  membership.own().name, sender.member->name, kClockSkewMaxMs / 60'000));
 }
 
 BodyMac::BodyMac(std::string_view key, std::string_view response_signature)

@@ -77,6 +77,24 @@ Result<std::string> shared_key(const Membership& membership, const Member& peer)
 std::string sign_request(std::string_view key, std::string_view head, std::string_view call, std::string_view body);
 std::string sign_response(std::string_view key, std::string_view head, std::string_view request_signature);
 
+/// A new head for a call to `peer`.
+std::string format_request_head(const Membership& membership, const Member& peer, bool once);
+
+struct Sender {
+  const Member* member = nullptr;  ///< In the membership. It may be removed. Null if the request is rejected.
+  std::string_view rejection;      ///< Then a value of kRejectedHeader.
+  RequestHead head;
+  std::string key;
+};
+/// `membership` is null if this site is in no set.
+Sender verify_request(const Membership* membership, std::string_view head, std::string_view signature,
+                      std::string_view call, std::string_view body);
+
+/// As in S3.
+inline constexpr UnixMs kClockSkewMaxMs = 15 * 60'000;
+/// Errc::request_time_too_skewed.
+Result<> check_clocks(const Membership& membership, const Sender& sender, UnixMs now_ms);
+
 /// Authenticates the body of one response: AES-256-GMAC under a key that is used once.
 class BodyMac {
  public:

@@ -21,21 +21,25 @@ constexpr std::size_t kIdleLinksMax = 96;
 /// Below the 90 seconds after which the gateway closes an idle connection.
 constexpr std::chrono::seconds kIdleLifetime{60};
 /// Disables the client's own timeouts, because they cannot differ between calls.
-constexpr std::chrono::hours kNoTimeout{24};
+constexpr std::chrono::milliseconds kNoTimeout = std::chrono::hours(24);
+/// A busy writer sends a byte every 15 seconds, and the Java SDK waits 30 seconds for a response.
+constexpr std::chrono::milliseconds kRelayStallTimeout{25'000};
 
 }  // namespace
 
-Link::Link(const boost::asio::any_io_executor& executor, const outbound::Url& url, const Member& peer)
+Link::Link(const boost::asio::any_io_executor& executor, const outbound::Url& url, const Member& peer, Traffic traffic)
     : url_(peer.url),
       ca_pem_(peer.ca_pem),
       base_path_(url.path.substr(0, url.path.find_last_not_of('/') + 1)),
       client_(executor, {.origin = url.origin,
                          .ca_pem = peer.ca_pem,
                          .connections_max = 1,
-                         .stall_timeout = kNoTimeout,
+                         .stall_timeout = traffic == Traffic::relayed ? kRelayStallTimeout : kNoTimeout,
                          .timeout = kNoTimeout,
                          .meter = this}),
-      timer_(executor) {}
+      timer_(executor),
+      peer_(peer.id),
+      traffic_(traffic) {}
 
 void Link::start_timeout(std::chrono::milliseconds timeout, bool renewed) {
   deadline_ = SteadyClock::now() + timeout;
@@ -82,9 +86,7 @@ Result<Links::Lease> Links::acquire(const Member& peer, Traffic traffic) {
     idle_.erase(std::next(found).base());
   } else {
     TRY_LET(const outbound::Url url, outbound::parse_url(peer.url));
-    busy_.push_back(std::make_shared<Link>(executor_, url, peer));
-    busy_.back()->peer_ = peer.id;
-    busy_.back()->traffic_ = traffic;
+    busy_.push_back(std::make_shared<Link>(executor_, url, peer, traffic));
   }
   return Lease(busy_.back().get(), Release{shared_from_this()});
 }

@@ -16,7 +16,7 @@
 namespace firn::replication {
 
 /// Each has its own limit of concurrent calls.
-enum class Traffic : std::uint8_t { control, pages, streams };
+enum class Traffic : std::uint8_t { control, pages, streams, relayed };
 
 /// One connection to a site, for one call at a time. A timeout closes it for good.
 ///
@@ -25,7 +25,7 @@ class Link final : public outbound::Meter, public std::enable_shared_from_this<L
  public:
   using Time = std::chrono::steady_clock::time_point;
 
-  Link(const boost::asio::any_io_executor& executor, const outbound::Url& url, const Member& peer);
+  Link(const boost::asio::any_io_executor& executor, const outbound::Url& url, const Member& peer, Traffic traffic);
 
   outbound::Client& client() { return client_; }
   /// The path of the site's URL, without a final slash.
@@ -50,8 +50,8 @@ class Link final : public outbound::Meter, public std::enable_shared_from_this<L
   Time deadline_ = Time::max();
   std::chrono::milliseconds renewal_{0};
   bool timed_out_ = false;
-  Uuid peer_;
-  Traffic traffic_ = Traffic::control;
+  const Uuid peer_;
+  const Traffic traffic_;
   Time idle_since_;
 };
 

@@ -13,7 +13,6 @@
 
 #include "firn/base/log.h"
 #include "firn/base/metrics.h"
-#include "firn/base/random_bytes.h"
 #include "firn/base/sleep.h"
 #include "transport/bandwidth.h"
 #include "transport/envelope.h"
@@ -119,13 +118,7 @@ Error Exchange::transport_failure(const Error& cause) const {
 
 Task<> Exchange::begin(const Membership& membership, const Member& peer, std::string_view call, std::string body) {
   CO_TRY_LET(const std::string key, shared_key(membership, peer));
-  const std::string head = format_head(RequestHead{.version = kProtocolVersion,
-                                                   .set = membership.set.id,
-                                                   .sender = membership.self,
-                                                   .receiver = peer.id,
-                                                   .time_ms = system_clock_source().now_unix_ms(),
-                                                   .nonce = random_uuid(),
-                                                   .once = !is_bulk()});
+  const std::string head = format_request_head(membership, peer, !is_bulk());
   const std::string signature = sign_request(key, head, call, body);
   // Only idempotent requests reuse a connection. The receiver rejects a control call that libcurl sends twice.
   outbound::Request request{.method = "POST",

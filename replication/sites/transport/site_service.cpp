@@ -25,8 +25,6 @@ using gateway::ServiceRequest;
 using gateway::ServiceResponse;
 using Payload = std::unique_ptr<objects::ObjectReader>;
 
-/// As in S3.
-constexpr UnixMs kClockSkewMaxMs = 15 * 60'000;
 /// A peer makes about one control call a second.
 constexpr std::size_t kNoncesMax = 1 << 16;
 /// The responses to one peer that are being built or sent: some thirty pages.
@@ -123,26 +121,21 @@ struct SiteService::State {
     return std::make_unique<ResponseMemory>(bytes);
   }
 
-  Result<> admit(const Caller& caller, const RequestHead& head, const ServiceRequest& request) {
+  Result<> admit(const Caller& caller, const Sender& sender, const ServiceRequest& request) {
     const std::string& own = caller.membership.own().name;
     // The summary tells a removed site of its removal.
     if (caller.peer.removed && request.segments.front() != ReadSummary::kCall) {
       return error(Errc::access_denied, fmt::format("site {} has removed site {} from the set", own, caller.peer.name));
     }
-    const UnixMs now_ms = request.received_ms;
-    if (head.time_ms < now_ms - kClockSkewMaxMs || head.time_ms > now_ms + kClockSkewMaxMs) {
-      return error(Errc::request_time_too_skewed,
-                   fmt::format("the clocks of the sites {} and {} differ by more than {} minutes", own,
-                               caller.peer.name, kClockSkewMaxMs / 60'000));
-    }
-    if (head.once && !remember(head, now_ms)) {
+    TRY(check_clocks(caller.membership, sender, request.received_ms));
+    if (sender.head.once && !remember(sender.head, request.received_ms)) {
       return error(Errc::site_unreachable, "site " + own + " received the call twice, and its first response was lost");
     }
     return {};
   }
 
-  Task<Payload> run(Caller& caller, const RequestHead& head, const ServiceRequest& request) {
-    CO_TRY(admit(caller, head, request));
+  Task<Payload> run(Caller& caller, const Sender& sender, const ServiceRequest& request) {
+    CO_TRY(admit(caller, sender, request));
     const std::string& call = request.segments.front();
     auto memory = memory_for(caller.peer.id);
     caller.memory = memory.get();
@@ -189,27 +182,15 @@ Task<ServiceResponse> SiteService::handle(const ServiceRequest& request, const g
     CO_TRY_LET(response.body, co_await server_fingerprint(state_->services.metadata));
     co_return response;
   }
-  const std::string_view text = header_of(request, kHeadHeader), signature = header_of(request, kSignatureHeader);
-  const auto head = parse_head<RequestHead>(text);
-  if (text.empty() || !head) co_return rejection(rejected::kMalformed);
-  if (head->version != kProtocolVersion) co_return rejection(rejected::kVersion);
-  CO_TRY_LET(std::optional<Membership> membership, co_await read_membership(state_->services.metadata));
-  if (!membership) co_return rejection(rejected::kNoSet);
-  if (head->set != membership->set.id) co_return rejection(rejected::kOtherSet);
-  if (head->receiver != membership->self) co_return rejection(rejected::kOtherSite);
-  const auto member = std::ranges::find(membership->set.members, head->sender, &Member::id);
-  if (member == membership->set.members.end() || member->id == membership->self) {
-    co_return rejection(rejected::kUnknownCaller);
-  }
-  const auto key = shared_key(*membership, *member);
-  if (!key || !equal_in_constant_time(signature, sign_request(*key, text, request.segments.front(), request.body))) {
-    co_return rejection(rejected::kSignature);
-  }
+  const std::string_view signature = header_of(request, kSignatureHeader);
+  CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(state_->services.metadata));
+  const Sender sender = verify_request(membership ? &*membership : nullptr, header_of(request, kHeadHeader), signature,
+                                       request.segments.front(), request.body);
+  if (sender.member == nullptr) co_return rejection(sender.rejection);
 
-  Caller caller{.peer = *member};
-  caller.membership = *std::move(membership);
-  auto result = co_await state_->run(caller, *head, request);
-  co_return signed_response(*key, signature, std::move(result));
+  Caller caller{.membership = *membership, .peer = *sender.member};
+  auto result = co_await state_->run(caller, sender, request);
+  co_return signed_response(sender.key, signature, std::move(result));
 }
 
 }  // namespace firn::replication

@@ -49,6 +49,7 @@ constexpr Option kSiteSetOptions[]{
     kBandwidth,
     kSiteCa,
     {"--system-ca", Kind::flag, "", "Trust the system's certificates for the site."},
+    {"--forward", Kind::text, "on|off", "The site forwards requests for its replicas to their writers."},
 };
 constexpr Option kSiteRemoveOptions[]{
     kSiteName,
@@ -81,6 +82,7 @@ std::string describe_site(const object& site) {
   const std::uint64_t rate = number_in(site, "bytes_per_second");
   std::string text = fmt::format("Site {} at {} takes {}{}.\n", text_at(site, "name"), text_at(site, "url"), buckets,
                                  rate == 0 ? "" : fmt::format(", at up to {}/s", format_bytes(rate)));
+  if (flag_in(site, "forward")) text += "It forwards requests for its replicas to their writers.\n";
   for (const auto& warning : array_at(site, "warnings")) text += "Warning: " + printable(warning.as_string()) + "\n";
   return text;
 }
@@ -116,6 +118,10 @@ Result<object> request_site_set(const Arguments& arguments, const Environment& e
   }
   if (arguments.flag("--system-ca") && !body.emplace("ca_pem", "").second) {
     return usage("give either --remote-ca-file or --system-ca");
+  }
+  if (const std::string& forward = arguments.text("--forward"); !forward.empty()) {
+    if (forward != "on" && forward != "off") return usage("--forward takes on or off");
+    body["forward"] = forward == "on";
   }
   if (body.empty()) return usage("give at least one setting; see firn site set --help");
   TRY_LET(const AdminClient server, connect(arguments, environment));

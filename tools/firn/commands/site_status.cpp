@@ -41,6 +41,8 @@ std::string sites_text(const object& status, std::string& notes) {
     table.add({name == text_at(status, "home") ? name + " (home)" : name, text_at(site, "url"),
                flag_in(site, "all_buckets") ? "all buckets" : format_count(array_at(site, "buckets").size(), "bucket"),
                contact});
+    if (flag_in(site, "forward"))
+      notes += fmt::format("Site {} forwards requests for its replicas to their writers.\n", name);
     if (const std::string problem = text_at(site, "problem"); !problem.empty()) {
       notes += fmt::format("Site {}: {}\n", name, problem);
     }

@@ -33,6 +33,7 @@ class AuditSink;
 class ConsoleHandler;
 struct ConsoleOptions;
 struct Mount;
+class SiteRelay;
 
 /// The services behind authentication and authorisation. Null ones are absent. They must outlive the server.
 struct Security {
@@ -127,6 +128,8 @@ class Server {
   virtual void mount(Mount mount) = 0;
   /// From the main thread, before `serve`.
   virtual void secure(Security security) = 0;
+  /// From the main thread, before `serve`. `relay` must outlive the server's last request.
+  virtual void connect_sites(SiteRelay& relay) = 0;
   /// Starts serving requests. `admin` handles /firn/admin/v1/…, and null disables that path. Both must outlive the
   /// server. Call once, from the main thread.
   virtual void serve(objects::Store& store, RootCredential root, AdminHandler* admin) = 0;

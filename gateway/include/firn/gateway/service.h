@@ -48,6 +48,7 @@ struct ServiceRequest {
   Access* access = nullptr;  ///< Checks further resources that the request touches. Null in Service::route.
   const CredentialSource* credentials = nullptr;      ///< For the functions of client_auth.h.
   const std::vector<std::string>* domains = nullptr;  ///< The same.
+  const std::string* server_url = nullptr;  ///< Set if another site has forwarded the request: its `--server-url`.
 
   /// The first value of that name, or null.
   const std::string* parameter(std::string_view name) const;
@@ -141,6 +142,7 @@ struct Mount {
   Authentication authentication = Authentication::s3_header;
   Service* service = nullptr;                                      ///< Must outlive the server.
   ServiceResponse (*error_format)(const ServiceError&) = nullptr;  ///< Null: S3's XML.
+  bool follows_writer = false;  ///< A site that forwards requests sends them to the writer of the route's bucket.
 };
 
 }  // namespace firn::gateway

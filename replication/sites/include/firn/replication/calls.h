@@ -76,5 +76,6 @@ void serve_verification(Calls& calls, const Services& services);
 void serve_summaries(Calls& calls, const Services& services);
 void serve_failover(Calls& calls, const Services& services);
 void serve_identities(Calls& calls, const Services& services);
+void serve_relay(Calls& calls, const Services& services);
 
 }  // namespace firn::replication

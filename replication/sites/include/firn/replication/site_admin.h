@@ -31,10 +31,11 @@ struct SiteChanges {
   std::optional<std::string> url, ca_pem;
   std::optional<std::uint64_t> bytes_per_second;
   std::optional<std::vector<std::string>> buckets;  ///< An empty list means all buckets.
+  std::optional<bool> forwards;
 };
 struct ChangedSite {
   Member site;
-  std::string problem;  ///< Why the site does not respond under its new URL or CA.
+  std::string problem;  ///< Why the site does not respond under its new URL or CA, or lacks the setting.
 };
 Task<ChangedSite> change_member(const Services& services, std::string name, SiteChanges changes);
 

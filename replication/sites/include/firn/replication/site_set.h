@@ -32,6 +32,9 @@ struct Member {
   /// The `revision` that last changed the bucket list. The list is merged by it, because a site that has one may change
   /// its other settings but not the list.
   std::uint64_t list_revision = 0;
+  bool forwards = false;  ///< The site forwards requests for its replicas to their writers.
+  /// The `revision` that last changed `forwards`. A site on release 0.4.0 drops both, and must not undo the setting.
+  std::uint64_t forwards_revision = 0;
 
   /// Whether the site may have, and so read, a bucket of that name.
   bool takes(std::string_view bucket) const;
