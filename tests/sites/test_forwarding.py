@@ -2,7 +2,6 @@
 
 import base64
 import hashlib
-import http.client
 import zlib
 
 import pytest
@@ -13,6 +12,7 @@ from harness.certificates import Authority
 from harness.forwarding import ForwardingSites
 from harness.identities import Identity, allow, assume_role, deny, document, error_code, make_user, unique
 from harness.raw_requests import chunked, send_lines
+from harness.site_calls import SiteClient, decode, encode
 from harness.sites import eventually
 
 MIB = 1 << 20
@@ -146,13 +146,25 @@ def test_the_writer_judges_and_audits_the_clients_own_address(sites, bucket):
     assert response.headers["x-amz-request-id"] not in sites.west.server.audit.read()
 
 
-def test_an_unsigned_envelope_is_not_opened(sites, bucket):
-    wire = sites.east.server.wire()
-    head = f"DELETE {wire.presigned('DELETE', f'/{bucket}')} HTTP/1.1\r\nHost: {wire.host}\r\n\r\n".encode()
-    inner = base64.b64encode(b"\x0a" + bytes([len(head) & 0x7F | 0x80, len(head) >> 7]) + head).decode()
-    response = wire.post("/firn/site/v1/relay/request", headers={"x-firn-relayed": inner}, sign=False)
-    assert (response.status, "x-firn-site" in response.headers) == (403, False)
-    sites.east.s3.head_bucket(Bucket=bucket)
+def test_the_writer_runs_only_signed_requests_of_a_forwarding_site(sites, bucket):
+    client, wire = SiteClient(sites.west, sites.east), sites.east.server.wire()
+    head = f"PUT {wire.presigned('PUT', f'/{bucket}/key')} HTTP/1.1\r\nHost: {wire.host}\r\nContent-Length: 0\r\n\r\n"
+    relayed = base64.b64encode(encode(head.encode(), b"0123456789ABCDEF", b"192.0.2.7"))
+
+    def status(signed=relayed, **changed):
+        """The status for the client, or None if the response is unsigned."""
+        headers = client.headers("relay", signed, **changed) | {"x-firn-relayed": relayed.decode()}
+        sealed = wire.post("/firn/site/v1/relay/request", headers=headers, sign=False).headers.get("x-firn-site")
+        return sealed and decode(base64.b64decode(sealed))[1][0]
+
+    assert [status(signed=b"another"), status(time_ms=1)] == [None, 503]
+    sites.east.firn.text("site", "set", "west", "--forward", "off")
+    try:
+        assert status() == 503
+    finally:
+        sites.east.firn.text("site", "set", "west", "--forward", "on")
+    assert wire.head(f"/{bucket}/key").status == 404
+    assert status() == 200
 
 
 def test_a_key_that_is_blocked_at_the_replica_is_rejected_there(sites, bucket):
@@ -216,7 +228,7 @@ def test_an_abandoned_upload_stores_nothing(sites, bucket):
         return [row for row in rows if bucket in row and "PutObject" in row]
 
     assert "IncompleteBody" in str(eventually(writers_record))
-    assert wire.head(f"/{bucket}/key").status == http.client.NOT_FOUND
+    assert wire.head(f"/{bucket}/key").status == 404
 
 
 def test_the_setting_needs_tls_and_all_buckets(sites, bucket):

@@ -81,6 +81,22 @@ def test_without_the_writer_reads_fail_until_forwarding_is_off(start_sites):
     assert error_code(sites.east.s3.head_object, Bucket="lake", Key="partial") == "404"
 
 
+def test_a_bucket_that_is_not_replicated_stays_at_its_site(tmp_path):
+    with ForwardingSites(tmp_path, Authority(tmp_path / "ca")) as sites:
+        sites.east, sites.west = east, west = sites.make_site("east"), sites.make_site("west")
+        west.s3.create_bucket(Bucket="private")
+        west.s3.put_object(Bucket="private", Key="key", Body=b"value")
+        east.s3.create_bucket(Bucket="lake")
+        sites.add(west)
+        for name in ("east", "west"):
+            east.firn.text("site", "set", name, "--forward", "on")
+        assert west.s3.get_object(Bucket="private", Key="key")["Body"].read() == b"value"
+        east.firn.text("site", "switchover", "west")
+        east.s3.head_bucket(Bucket="lake")
+        assert error_code(east.s3.get_object, Bucket="private", Key="key") == "NoSuchBucket"
+        assert error_code(east.s3.copy_object, Bucket="lake", Key="key", CopySource="private/key") == "NoSuchBucket"
+
+
 def test_a_silent_link_ends_in_an_error(start_sites):
     sites = start_sites()
     wire = sites.west.server.wire()
@@ -111,7 +127,7 @@ def test_a_replica_without_the_bytes_gets_them_from_the_writer(start_sites, make
     sites, body = start_sites(), rng.randbytes(MIB)
     tiers = [make_tier() for _ in range(2)]
     with TierProxy(tiers[0].remote) as proxy:
-        tiers[0].add(sites.east.server, url=proxy.url)
+        tiers[0].add(sites.east.server, "--timeout", "60", url=proxy.url)
         tiers[1].add(sites.west.server)
         for key in ("cold/key", "cold/source"):
             sites.east.s3.put_object(Bucket="lake", Key=key, Body=body)
@@ -126,7 +142,8 @@ def test_a_replica_without_the_bytes_gets_them_from_the_writer(start_sites, make
 
         proxy.script = lambda request: time.sleep(19) if request.method == "GET" else None
         copied = sites.west.server.wire().put("/lake/copy", headers={"x-amz-copy-source": "lake/cold/source"})
-        assert (copied.headers["transfer-encoding"], copied.xml().tag) == ("chunked", "CopyObjectResult")
+        assert copied.xml().tag == "CopyObjectResult", str(copied)
+        assert copied.headers["transfer-encoding"] == "chunked"
     assert sites.west.s3.get_object(Bucket="lake", Key="copy")["Body"].read() == body
 
 
