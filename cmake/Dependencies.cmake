@@ -3,7 +3,7 @@
 #   Boost::headers Boost::json  Uring::uring  Isal::isal  RocksDB::rocksdb  OpenSSL::SSL OpenSSL::Crypto
 #   xxHash::xxhash xxHash::headers  protobuf::libprotobuf  pugixml::pugixml  CLI11::CLI11  spdlog::spdlog  prometheus-cpp::core
 #   grpc::grpc++  yaml-cpp::yaml-cpp  GTest::gtest GTest::gtest_main GTest::gmock  Threads::Threads  CURL::libcurl
-#   RdKafka::rdkafka  Argon2::argon2  Zip::zip  Ldap::ldap Ldap::lber
+#   RdKafka::rdkafka  Hiredis::hiredis  Argon2::argon2  Zip::zip  Ldap::ldap Ldap::lber
 
 set(CMAKE_FIND_PACKAGE_PREFER_CONFIG ON)
 set(THREADS_PREFER_PTHREAD_FLAG ON)
@@ -41,6 +41,7 @@ firn_find_library(Uring::uring liburing.h LIBRARY uring)
 firn_find_library(Isal::isal isa-l/erasure_code.h LIBRARY isal)
 firn_find_library(CURL::libcurl curl/curl.h LIBRARY curl)
 firn_find_library(RdKafka::rdkafka librdkafka/rdkafka.h LIBRARY rdkafka)
+firn_find_library(Hiredis::hiredis hiredis/hiredis.h LIBRARY hiredis)
 if(OPENSSL_VERSION VERSION_LESS 3.2)
   firn_find_library(Argon2::argon2 argon2.h LIBRARY argon2)
 else()

@@ -22,17 +22,11 @@ using iceberg::Shape;
 
 /// Without the credentials.
 json::object event_target_json(const std::string& name, const events::Target& target) {
-  json::object row{
-      {"name", name}, {"type", events::type_name(target.type)}, {"arn", events::format_arn(name, target.type)}};
-  if (target.type == events::Target::Type::webhook) {
-    row["url"] = target.url;
-    row["auth"] = target.secret.empty() ? "none" : "bearer";
-  } else {
-    row["brokers"] = target.brokers;
-    row["topic"] = target.topic;
-    row["tls"] = target.tls;
-    row["auth"] = target.sasl.empty() ? "none" : target.sasl;
-  }
+  const events::TargetType& type = events::row_of(events::kTargetTypes, target.type);
+  json::object row{{"name", name}, {"type", type.name}, {"arn", events::format_arn(name, target.type)}};
+  for (const events::TargetSetting& setting : type.settings) row[setting.name] = target.*setting.member;
+  if (type.has_tls_flag) row["tls"] = target.tls;
+  row["auth"] = target.secret.empty() ? "none" : target.sasl.empty() ? type.auth : target.sasl;
   return row;
 }
 
@@ -63,9 +57,19 @@ json::object status_json(const events::TargetStatus& status) {
   return row;
 }
 
+Result<events::Target::Type> event_target_type_of(const json::object& body) {
+  if (const auto name = iceberg::optional_text(body, "type")) return events::parse_type(*name);
+  // Clients before release 0.5.0 send no type.
+  const bool has_url = !iceberg::optional_text(body, "url").value_or("").empty();
+  const bool has_brokers = !iceberg::optional_text(body, "brokers").value_or("").empty();
+  if (has_url == has_brokers) return iceberg::invalid("give a type, or either a webhook's URL or Kafka's brokers");
+  return has_url ? events::Target::Type::webhook : events::Target::Type::kafka;
+}
+
 Result<events::Target> event_target_of(const json::object& body) {
   TRY(iceberg::check_shape(body, "request",
-                           {{"url", Shape::string, kOptional},
+                           {{"type", Shape::string, kOptional},
+                            {"url", Shape::string, kOptional},
                             {"brokers", Shape::string, kOptional},
                             {"topic", Shape::string, kOptional},
                             {"tls", Shape::boolean, kOptional},
@@ -78,10 +82,8 @@ Result<events::Target> event_target_of(const json::object& body) {
   const auto member = [&body](std::string_view name) {
     return std::string(iceberg::optional_text(body, name).value_or(""));
   };
-  if (member("url").empty() == member("brokers").empty()) {
-    return iceberg::invalid("give either a webhook's URL or Kafka's brokers");
-  }
-  events::Target target{.type = member("url").empty() ? events::Target::Type::kafka : events::Target::Type::webhook,
+  TRY_LET(const events::Target::Type type, event_target_type_of(body));
+  events::Target target{.type = type,
                         .brokers = member("brokers"),
                         .topic = member("topic"),
                         .tls = iceberg::flag(body, "tls"),
@@ -89,6 +91,10 @@ Result<events::Target> event_target_of(const json::object& body) {
                         .user = member("user"),
                         .secret = member("secret"),
                         .ca_pem = member("ca_pem")};
+  for (const events::TargetSetting& setting : events::row_of(events::kTargetTypes, type).settings) {
+    TRY(iceberg::check_shape(body, "request", {{setting.name, Shape::string, kOptional}}));
+    target.*setting.member = member(setting.name);
+  }
   target.set_url(member("url"));
   return target;
 }

@@ -38,7 +38,7 @@ constexpr Feature kFeatures[]{
      "REGION_NAME SITE_REGION ROOT_USER* ROOT_PASSWORD* ACCESS_KEY* SECRET_KEY* DEFAULT_BUCKETS STORAGE_CLASS_STANDARD "
      "PROMETHEUS_AUTH_TYPE API_CORS_ALLOW_ORIGIN KMS_SECRET_KEY* KMS_AUTO_ENCRYPTION POLICY_PLUGIN_URL "
      "POLICY_PLUGIN_AUTH_TOKEN IDENTITY_LDAP_* IDENTITY_OPENID_* NOTIFY_WEBHOOK_* NOTIFY_KAFKA_* AUDIT_WEBHOOK_* "
-     "AUDIT_KAFKA_*",
+     "AUDIT_KAFKA_* NOTIFY_REDIS_*",
      "See [From MinIO](from-minio.md#variables). A member of a group that is not listed there gets a warning."},
     {variable, refused, "KMS_* SSE_*", "encryption by MinIO's key service"},
     {variable, refused, "WORM", "write-once storage"},
@@ -51,7 +51,7 @@ constexpr Feature kFeatures[]{
      "LOG_QUERY_* ROOTDISK_THRESHOLD_SIZE ROOTDRIVE_THRESHOLD_SIZE",
      "Firn has no self-update and no telemetry, and its console needs no other service."},
     {variable, missing, "NOTIFY_* LAMBDA_* LOGGER_* LOG_*",
-     "Events go to webhooks and Kafka, and the log to standard error."},
+     "Events go to webhooks, Kafka and Redis, and the log to standard error."},
     {variable, missing, "IDENTITY_* POLICY_* IAM_* STS_DURATION",
      "Use [LDAP](../ldap.md), [OpenID Connect or users](../identity.md)."},
     {variable, missing, "COMPRESS*", "Objects are stored as they are sent."},

@@ -72,6 +72,7 @@ def test_programs_are_stripped_and_need_no_development_package(package, files):
         assert run("dpkg-deb", "--field", package, "Depends") == "adduser, libc6 (>= 2.28)\n"
     else:
         assert {"libc6", "liburing2", "libisal2", "libroaring0", "libcurl4", "librdkafka1"} <= set(depends)
+        assert any(each.startswith("libhiredis") for each in depends)
     assert [each for each in depends if each.endswith("-dev")] == []
 
 

@@ -1,4 +1,4 @@
-"""HTTP and Kafka clients trust the same CAs."""
+"""HTTP, Kafka and Redis clients trust the same CAs."""
 
 import contextlib
 import socket
@@ -18,7 +18,8 @@ def trusts(server, pool, kind, certificate):
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(60)
         address = f"127.0.0.1:{listener.getsockname()[1]}"
-        flags = ["--url", f"https://{address}/"] if kind == "http" else ["--brokers", address, "--topic", "t", "--tls"]
+        flags = {"http": ["--url", f"https://{address}/"], "kafka": ["--brokers", address, "--topic", "t", "--tls"],
+                 "redis": ["--redis", address, "--key", "k", "--tls"]}[kind]
         pool.submit(Firn(server).refused, "event-target", "add", kind, *flags)
         connection, _ = listener.accept()
         with contextlib.suppress(OSError), context.wrap_socket(connection, server_side=True) as secured:
@@ -26,7 +27,7 @@ def trusts(server, pool, kind, certificate):
     return False
 
 
-@pytest.mark.parametrize("kind", ["http", "kafka"])
+@pytest.mark.parametrize("kind", ["http", "kafka", "redis"])
 @pytest.mark.parametrize("variable", ["FIRN_CERTS_DIR", "SSL_CERT_DIR", "SSL_CERT_FILE"])
 def test_a_new_ca_applies_without_a_restart(make_server, tmp_path, variable, kind):
     authority, folder = Authority(tmp_path / "authority"), tmp_path / "certs" / "CAs"

@@ -41,8 +41,8 @@ constexpr Command kTable{.name = "table", .summary = "Inspect, maintain, roll ba
 constexpr Command kTier{.name = "tier", .summary = "Connect the S3 stores that lifecycle rules move data to."};
 constexpr Command kLifecycle{.name = "lifecycle", .summary = "Inspect lifecycle rules."};
 constexpr Command kDeletion{.name = "deletion", .summary = "Resume the deletion that Firn has paused."};
-constexpr Command kEventTarget{.name = "event-target",
-                               .summary = "Connect the webhooks and Kafka topics that receive bucket events."};
+constexpr Command kEventTarget{
+    .name = "event-target", .summary = "Connect the webhooks, Kafka topics and Redis keys that receive bucket events."};
 constexpr Command kSite{.name = "site", .summary = "Replicate buckets and tables to other Firn sites."};
 constexpr Command kReplicationTarget{.name = "replication-target",
                                      .summary = "Connect the S3 stores that bucket replication rules copy to."};

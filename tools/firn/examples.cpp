@@ -93,6 +93,7 @@ constexpr std::string_view kExamples[]{
     "firn deletion resume",
     "firn event-target add ingest --url https://ingest.example.com/s3-events",
     "firn event-target add stream --brokers kafka.example.com:9092 --topic s3-events",
+    "firn event-target add index --redis redis.example.com:6379 --key objects",
     "firn event-target list",
     "firn event-target check ingest",
     "firn event-target remove ingest",

@@ -66,13 +66,17 @@ void BucketServices::add_jobs() {
 }
 
 Task<> store_event_target(metadata::Client& metadata, config::EventTarget given) {
-  events::Target target{.type = given.brokers.empty() ? events::Target::Type::webhook : events::Target::Type::kafka,
+  CO_TRY_LET(const events::Target::Type type, events::parse_type(given.type));
+  events::Target target{.type = type,
                         .brokers = given.brokers,
                         .topic = given.topic,
                         .tls = given.tls,
                         .sasl = given.sasl,
                         .user = given.user,
-                        .secret = given.secret};
+                        .secret = given.secret,
+                        .address = given.address,
+                        .key = given.key,
+                        .format = given.format};
   target.set_url(given.url);
   const auto stored = co_await events::read_target(metadata, given.name);
   if (stored && *stored == target) co_return Unit{};

@@ -12,30 +12,68 @@
 namespace firn::config {
 namespace {
 
-constexpr auto kTargetGroups = std::to_array<std::string_view>(
-    {"MINIO_NOTIFY_WEBHOOK_", "MINIO_NOTIFY_KAFKA_", "MINIO_AUDIT_WEBHOOK_", "MINIO_AUDIT_KAFKA_"});
+/// The variables of one target: PREFIX, the setting, and `suffix`, which is empty or "_NAME".
+struct TargetVariables {
+  std::string_view prefix;
+  std::string suffix;
+  Variables& variables;
 
-/// `suffix` is empty or "_NAME". Nothing if the target is not enabled.
-std::optional<EventTarget> read_event_target(std::string_view group, const std::string& suffix, Variables& variables) {
-  const auto text = [&](std::string_view name) { return variables.text(std::string(group).append(name) + suffix); };
-  const auto is_on = [&](std::string_view name) { return parse_boolean(text(name)) == true; };
-  if (!is_on("ENABLE")) return std::nullopt;
-  EventTarget target{.name = suffix.empty() ? "_" : suffix.substr(1)};  // MinIO's name of the default target.
-  // The change log is the queue.
-  for (const std::string_view unneeded : {"QUEUE_DIR", "QUEUE_LIMIT", "QUEUE_SIZE"}) text(unneeded);
-  if (group.ends_with("WEBHOOK_")) {
-    target.url = text("ENDPOINT");
-    target.secret = text("AUTH_TOKEN");
-    return target;
+  std::string text(std::string_view setting) const {
+    return variables.text(std::string(prefix).append(setting) + suffix);
   }
-  target.brokers = text("BROKERS");
-  target.topic = text("TOPIC");
-  target.tls = is_on("TLS");
-  if (!is_on("SASL")) return target;
-  const std::string mechanism = lower_case(text("SASL_MECHANISM"));
+  bool is_on(std::string_view setting) const { return parse_boolean(text(setting)) == true; }
+};
+
+EventTarget read_webhook(const TargetVariables& given) {
+  return {.type = "webhook", .url = given.text("ENDPOINT"), .secret = given.text("AUTH_TOKEN")};
+}
+
+EventTarget read_kafka(const TargetVariables& given) {
+  EventTarget target{
+      .type = "kafka", .brokers = given.text("BROKERS"), .topic = given.text("TOPIC"), .tls = given.is_on("TLS")};
+  if (!given.is_on("SASL")) return target;
+  const std::string mechanism = lower_case(given.text("SASL_MECHANISM"));
   target.sasl = mechanism == "sha256" ? "scram-sha-256" : mechanism == "sha512" ? "scram-sha-512" : "plain";
-  target.user = text("SASL_USERNAME");
-  target.secret = text("SASL_PASSWORD");
+  target.user = given.text("SASL_USERNAME");
+  target.secret = given.text("SASL_PASSWORD");
+  return target;
+}
+
+EventTarget read_redis(const TargetVariables& given) {
+  EventTarget target{.type = "redis",
+                     .address = given.text("ADDRESS"),
+                     .key = given.text("KEY"),
+                     .format = lower_case(given.text("FORMAT")),
+                     .user = given.text("USER"),
+                     .secret = given.text("PASSWORD")};
+  if (target.format.empty()) target.format = "namespace";
+  if (target.secret.empty()) target.user.clear();  // As in MinIO.
+  return target;
+}
+
+struct TargetGroup {
+  std::string_view prefix;
+  EventTarget (&read)(const TargetVariables&);
+};
+
+/// The first target with a name gets it. Append new groups, so that an upgrade takes no name from a target in use.
+constexpr auto kTargetGroups = std::to_array<TargetGroup>({
+    {"MINIO_NOTIFY_WEBHOOK_", read_webhook},
+    {"MINIO_NOTIFY_KAFKA_", read_kafka},
+    {"MINIO_AUDIT_WEBHOOK_", read_webhook},
+    {"MINIO_AUDIT_KAFKA_", read_kafka},
+    {"MINIO_NOTIFY_REDIS_", read_redis},
+});
+
+/// Nothing if the target is not enabled.
+std::optional<EventTarget> read_event_target(const TargetGroup& group, const std::string& suffix,
+                                             Variables& variables) {
+  const TargetVariables given{group.prefix, suffix, variables};
+  if (!given.is_on("ENABLE")) return std::nullopt;
+  // The change log is the queue.
+  for (const std::string_view unneeded : {"QUEUE_DIR", "QUEUE_LIMIT", "QUEUE_SIZE"}) given.text(unneeded);
+  EventTarget target = group.read(given);
+  target.name = suffix.empty() ? "_" : suffix.substr(1);  // MinIO's name of the default target.
   return target;
 }
 
@@ -45,9 +83,9 @@ std::vector<EventTarget> read_event_targets(std::vector<std::string> names, Vari
   for (const auto& [name, value] : variables.from_file()) names.push_back(name);
   const std::set<std::string> sorted(names.begin(), names.end());
   std::vector<EventTarget> targets;
-  for (const std::string_view group : kTargetGroups) {
-    const std::string enable = std::string(group) + "ENABLE";
-    const bool is_audit = group.starts_with("MINIO_AUDIT_");
+  for (const TargetGroup& group : kTargetGroups) {
+    const std::string enable = std::string(group.prefix) + "ENABLE";
+    const bool is_audit = group.prefix.starts_with("MINIO_AUDIT_");
     for (const std::string& name : sorted) {
       if (name != enable && !name.starts_with(enable + '_')) continue;
       auto target = read_event_target(group, name.substr(enable.size()), variables);

@@ -8,8 +8,8 @@
 
 namespace firn::config {
 
-/// Reads MINIO_NOTIFY_ and MINIO_AUDIT_ for webhooks and Kafka. `names` lists the environment. The first audit target
-/// becomes `config.audit_target`, unless that is set.
+/// Reads MINIO_NOTIFY_ and MINIO_AUDIT_ for the types that Firn has. `names` lists the environment. The first audit
+/// target becomes `config.audit_target`, unless that is set.
 std::vector<EventTarget> read_event_targets(std::vector<std::string> names, Variables& variables, Config& config);
 
 }  // namespace firn::config

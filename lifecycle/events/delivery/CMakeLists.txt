@@ -1,16 +1,24 @@
-# Delivers events to webhooks and Kafka. See docs/decisions/0052.
+# Delivers events to webhooks, Kafka and Redis. See docs/decisions/0052 and 0113.
 firn_library(events
   SOURCES
+    broker_connection.cpp
+    broker_connection.h
     forwarder.cpp
     kafka_producer.cpp
     kafka_producer.h
-    kafka_sender.cpp
     message.cpp
     message.h
     notifier.cpp
+    producer.h
+    producer_sender.cpp
     read_forwarders.cpp
+    redis/redis_producer.cpp
+    redis/redis_producer.h
+    redis/resp.cpp
+    redis/resp.h
     round.cpp
     round.h
+    sender.cpp
     sender.h
     stream.cpp
     stream.h
@@ -26,6 +34,6 @@ firn_library(events
     include/firn/events/read_forwarders.h
     include/firn/events/targets.h
   DEPS base changelog event_rules jobs metadata_client objects outbound tls
-  LINKS RdKafka::rdkafka
+  LINKS Hiredis::hiredis OpenSSL::SSL RdKafka::rdkafka
   PUBLIC_LINKS Boost::json
   PCH_FROM services)

@@ -187,7 +187,7 @@ Result<> KafkaProducer::produce(std::span<Message> messages) {
   return Unit{};
 }
 
-Result<> KafkaProducer::find_topic() {
+Result<> KafkaProducer::probe() {
   TRY(open());
   // The first request may create the topic, if the broker allows that.
   for (const auto deadline = SteadyClock::now() + kTopicTimeout;;) {

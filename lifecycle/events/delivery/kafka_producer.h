@@ -11,25 +11,22 @@
 
 #include "firn/base/steady_condition.h"
 #include "firn/events/target.h"
-#include "message.h"
+#include "producer.h"
 
 namespace firn::events {
 
-/// A librdkafka producer for one topic. It connects on first use.
+/// A librdkafka producer for one topic.
 ///
-/// Threads: any, also several at once. All calls but the constructor and `abort` block, including the destructor.
 /// Durability: a message is confirmed when all in-sync replicas have it.
-class KafkaProducer {
+class KafkaProducer final : public Producer {
  public:
   explicit KafkaProducer(Target target);
-  ~KafkaProducer();
+  ~KafkaProducer() override;
 
-  /// Sets `confirmed` in the messages that were acknowledged. Fails unless all were.
-  Result<> produce(std::span<Message> messages);
+  Result<> produce(std::span<Message> messages) override;
   /// Succeeds once every partition of the topic has a leader.
-  Result<> find_topic();
-  /// Makes the calls under way return soon.
-  void abort();
+  Result<> probe() override;
+  void abort() override;
 
  private:
   static void on_event(rd_kafka_t* handle, rd_kafka_event_t* event, void* opaque);

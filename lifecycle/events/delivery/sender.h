@@ -27,12 +27,12 @@ class Sender {
   virtual void close() = 0;
 };
 
-// `target` must have passed `check_target`.
-std::unique_ptr<Sender> make_webhook_sender(const boost::asio::any_io_executor& executor, const Target& target);
-std::unique_ptr<Sender> make_kafka_sender(const boost::asio::any_io_executor& executor, const Target& target);
+/// Validates the settings without connecting. Numeric addresses must pass the address rule; the addresses of a host
+/// name are checked at each connection. Errc::invalid_argument, with a message that contains no secret.
+Result<> check_target(const Target& target);
 
-inline std::unique_ptr<Sender> make_sender(const boost::asio::any_io_executor& executor, const Target& target) {
-  return (target.type == Target::Type::kafka ? make_kafka_sender : make_webhook_sender)(executor, target);
-}
+// `target` must have passed `check_target`.
+std::unique_ptr<Sender> make_sender(const boost::asio::any_io_executor& executor, const Target& target);
+std::unique_ptr<Sender> make_webhook_sender(const boost::asio::any_io_executor& executor, const Target& target);
 
 }  // namespace firn::events

@@ -7,7 +7,6 @@
 
 #include "firn/base/try.h"
 #include "firn/outbound/address_rule.h"
-#include "firn/outbound/url.h"
 
 namespace firn::events {
 namespace {
@@ -23,6 +22,19 @@ Result<> check_host(const std::string& host) {
   return invalid(std::string(outbound::kAddressRule));
 }
 
+}  // namespace
+
+Result<outbound::Origin> parse_broker(std::string_view text, std::string_view form) {
+  const std::size_t colon = text.rfind(':');
+  const std::string_view port = colon == std::string_view::npos ? "" : text.substr(colon + 1);
+  const auto url = outbound::parse_url("http://" + std::string(text));
+  if (!url || text.find_first_of("/%") != std::string_view::npos || port != std::to_string(url->origin.port)) {
+    return invalid(std::string(form));
+  }
+  TRY(check_host(url->origin.host));
+  return url->origin;
+}
+
 Result<> check_webhook(const Target& target) {
   if (!target.brokers.empty() || !target.topic.empty() || target.tls || !target.sasl.empty()) {
     return invalid("a webhook has no brokers, topic, TLS flag or SASL mechanism");
@@ -32,21 +44,12 @@ Result<> check_webhook(const Target& target) {
   return check_host(url.origin.host);
 }
 
-Result<> check_broker(std::string_view broker) {
-  const std::size_t colon = broker.rfind(':');
-  const std::string_view port = colon == std::string_view::npos ? "" : broker.substr(colon + 1);
-  const auto url = outbound::parse_url("http://" + std::string(broker));
-  if (!url || broker.find_first_of("/%") != std::string_view::npos || port != std::to_string(url->origin.port)) {
-    return invalid("brokers must have the form HOST:PORT,HOST:PORT");
-  }
-  return check_host(url->origin.host);
-}
-
 Result<> check_kafka(const Target& target) {
   if (!target.url.empty()) return invalid("a Kafka target has no URL");
   for (std::size_t begin = 0; begin <= target.brokers.size();) {
     const std::size_t end = std::min(target.brokers.find(',', begin), target.brokers.size());
-    TRY(check_broker(std::string_view(target.brokers).substr(begin, end - begin)));
+    TRY(parse_broker(std::string_view(target.brokers).substr(begin, end - begin),
+                     "brokers must have the form HOST:PORT,HOST:PORT"));
     begin = end + 1;
   }
   constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
@@ -65,17 +68,29 @@ Result<> check_kafka(const Target& target) {
   return Unit{};
 }
 
-}  // namespace
+Result<> check_redis(const Target& target) {
+  if (!target.url.empty() || !target.brokers.empty() || !target.topic.empty() || !target.sasl.empty()) {
+    return invalid("a Redis target has no URL, brokers, topic or SASL mechanism");
+  }
+  TRY(parse_broker(target.address, "the address of Redis must have the form HOST:PORT"));
+  if (target.key.empty()) return invalid("a Redis target needs a key");
+  if (target.format != kRedisNamespaceFormat && target.format != kRedisAccessFormat) {
+    return invalid("the format must be namespace or access");
+  }
+  if (!target.tls && !target.ca_pem.empty()) return invalid("a CA file needs TLS");
+  if (!target.user.empty() && target.secret.empty()) return invalid("a user name needs a password");
+  return Unit{};
+}
 
-Result<> check_target(const Target& target) {
-  for (const std::string* text : {&target.brokers, &target.user, &target.secret}) {
+Result<> check_texts(const Target& target) {
+  for (const std::string* text : {&target.brokers, &target.key, &target.user, &target.secret}) {
     if (text->size() > kTextBytesMax ||
         std::ranges::any_of(*text, [](unsigned char byte) { return byte < ' ' || byte == 0x7f; })) {
-      return invalid("brokers and credentials have at most 8 KiB, and no control characters");
+      return invalid("brokers, keys and credentials have at most 8 KiB, and no control characters");
     }
   }
   if (target.ca_pem.size() > kCertificatesBytesMax) return invalid("the CA file is larger than 64 KiB");
-  return target.type == Target::Type::kafka ? check_kafka(target) : check_webhook(target);
+  return Unit{};
 }
 
 }  // namespace firn::events

@@ -11,7 +11,6 @@
 #include "firn/metadata/entry_value.h"
 #include "sender.h"
 #include "stream.h"
-#include "target_checks.h"
 
 namespace firn::events {
 namespace {
@@ -36,6 +35,15 @@ Task<BucketStatus> bucket_status(metadata::Client& metadata, const ConsumerStatu
   co_return row;
 }
 
+Task<> check_feature_level(metadata::Client& metadata, const TargetType& type) {
+  const metadata::GetFeatureLevel query;
+  CO_TRY_LET(const std::uint32_t level, co_await metadata.read(query));
+  if (level >= type.feature_level) co_return Unit{};
+  co_return client_error(
+      Errc::feature_level_required,
+      fmt::format("A {} target needs feature level {}. Run `firn raise-level`.", type.name, type.feature_level));
+}
+
 Task<> try_target(const Target& target, Task<> (Sender::*attempt)()) {
   const auto executor = co_await boost::asio::this_coro::executor;
   const auto sender = make_sender(executor, target);
@@ -52,6 +60,7 @@ Task<> Targets::add(std::string name, Target target, AddOptions options) {
                            "a target's name has 1 to 48 letters, digits, hyphens and underscores");
   }
   CO_TRY(check_target(target));
+  CO_TRY(co_await check_feature_level(metadata_, row_of(kTargetTypes, target.type)));
   CO_TRY_LET(const metadata::Entry entry, co_await kTargetRegistry.prepare_write(metadata_, name, options.replace));
   if (!entry.value.empty()) {
     CO_TRY_LET(const Target old, kTargetRegistry.decode<Target>(entry));

@@ -11,7 +11,16 @@
 
 namespace firn::events {
 
-std::string_view type_name(Target::Type type) { return type == Target::Type::kafka ? "kafka" : "webhook"; }
+std::string_view type_name(Target::Type type) { return row_of(kTargetTypes, type).name; }
+
+Result<Target::Type> parse_type(std::string_view name) {
+  std::string message = "the type of a target must be one of:";
+  for (const TargetType& row : kTargetTypes) {
+    if (row.name == name) return row.type;
+    message.append(" ").append(row.name);
+  }
+  return client_error(Errc::invalid_argument, std::move(message));
+}
 
 bool is_target_name(std::string_view name) {
   constexpr std::size_t kNameBytesMax = 48;

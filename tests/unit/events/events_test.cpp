@@ -6,7 +6,8 @@
 
 #include "firn/events/rules.h"
 #include "firn/events/target.h"
-#include "target_checks.h"
+#include "redis/resp.h"
+#include "sender.h"
 
 namespace firn::events {
 namespace {
@@ -64,14 +65,20 @@ TEST(Arn, HasFirnsFormOrMinios) {
 
 Target kafka(std::string brokers) { return {.type = Target::Type::kafka, .brokers = std::move(brokers), .topic = "t"}; }
 
+Target redis(std::string address) {
+  return {.type = Target::Type::redis, .address = std::move(address), .key = "k", .format = "access"};
+}
+
 // check_target is pure: nothing here opens a connection.
 TEST(TargetChecks, RejectLinkLocalAddresses) {
   for (const std::string host : {"169.254.0.1", "[fe80::1]", "[::ffff:169.254.0.1]", "0.0.0.0"}) {
     EXPECT_FALSE(check_target({.url = "http://" + host + "/"})) << host;
     EXPECT_FALSE(check_target(kafka("127.0.0.1:9092," + host + ":9092"))) << host;
+    EXPECT_FALSE(check_target(redis(host + ":6379"))) << host;
   }
   EXPECT_TRUE(check_target({.url = "https://10.0.0.1/"}));
   EXPECT_TRUE(check_target(kafka("kafka-0.example:9092,[::1]:9092")));
+  EXPECT_TRUE(check_target(redis("[::1]:6379")));
 }
 
 TEST(TargetChecks, RejectMalformedSettings) {
@@ -83,6 +90,52 @@ TEST(TargetChecks, RejectMalformedSettings) {
   Target sasl = kafka("a:1");
   sasl.sasl = "plain";
   EXPECT_FALSE(check_target(sasl));
+}
+
+TEST(TargetChecks, RejectIncompleteRedisSettings) {
+  for (const char* address : {"", "a", "a:1,b:1", "redis://a:1", "user:password@a:1"}) {
+    EXPECT_FALSE(check_target(redis(address))) << address;
+  }
+  for (const auto& [member, value] : {std::pair{&Target::key, ""},
+                                      {&Target::key, "a\n"},
+                                      {&Target::format, "list"},
+                                      {&Target::user, "firn"},
+                                      {&Target::ca_pem, "unused"},
+                                      {&Target::topic, "t"}}) {
+    Target target = redis("a:1");
+    target.*member = value;
+    EXPECT_FALSE(check_target(target)) << value;
+  }
+}
+
+TEST(RedisReplies, MayArriveInPieces) {
+  RedisReplyParser parser;
+  ASSERT_TRUE(parser.feed(":1\r\n-OOM \x1b"));
+  EXPECT_EQ(parser.next().value().value().kind, RedisReply::Kind::integer);
+  EXPECT_FALSE(parser.next().value());
+  ASSERT_TRUE(parser.feed("full\r\n"));
+  const RedisReply reply = parser.next().value().value();
+  EXPECT_EQ(reply.kind, RedisReply::Kind::error);
+  EXPECT_EQ(reply.text, "OOM ?full");
+}
+
+TEST(RedisReplies, OfOtherKindsAreErrorsAndAnArrayIsNotAwaited) {
+  for (const char* text : {"*1000\r\n", "$2\r\nOK\r\n", "$-1\r\n", ":x\r\n", "HTTP/1.1 400 Bad Request\r\n"}) {
+    RedisReplyParser parser;
+    ASSERT_TRUE(parser.feed(text));
+    EXPECT_FALSE(parser.next()) << text;
+  }
+}
+
+TEST(RedisReplies, AreLimitedOneByOne) {
+  RedisReplyParser parser;
+  const std::string half = '+' + std::string(RedisReplyParser::kPendingBytesMax / 2, 'a');
+  for (int i = 0; i < 3; ++i) {
+    ASSERT_TRUE(parser.feed(half + "\r\n"));
+    ASSERT_TRUE(parser.next().value());
+  }
+  ASSERT_TRUE(parser.feed(half));
+  EXPECT_FALSE(parser.feed(half));
 }
 
 }  // namespace

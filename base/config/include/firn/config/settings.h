@@ -183,7 +183,7 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
     {Key::audit_log, Kind::path, "audit-log", "FIRN_AUDIT_LOG", "", "audit_log", "FILE", "",
      "Write one audit record per request to FILE, or to standard output for -. SIGHUP reopens FILE."},
     {Key::audit_target, Kind::text, "audit-target", "FIRN_AUDIT_TARGET", "", "audit_target", "NAME", "",
-     "Send the audit records to this event target, a webhook or a Kafka topic."},
+     "Send the audit records to this event target: a webhook, a Kafka topic or a Redis key."},
     {Key::audit_table, Kind::text, "audit-table", "FIRN_AUDIT_TABLE", "", "audit_table", "TABLE", "",
      "Write the audit records to the Iceberg table WAREHOUSE/NAMESPACE.TABLE, which Firn creates. Same on every node."},
     {Key::audit_retention, Kind::seconds, "audit-retention", "FIRN_AUDIT_RETENTION", "", "audit_retention", "DURATION",

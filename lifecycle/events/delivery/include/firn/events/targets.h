@@ -42,7 +42,7 @@ class Targets {
   Task<> add(std::string name, Target target, AddOptions options);
   /// Rejected while a bucket names the target. Returns the number of undelivered changes that were discarded.
   Task<std::uint64_t> remove(std::string name);
-  /// Sends S3's test message to a webhook, or asks Kafka for the topic's partition leaders.
+  /// Sends S3's test message to a webhook, or asks a broker about the destination.
   Task<> check(std::string name);
   /// In name order.
   Task<std::vector<TargetStatus>> list();

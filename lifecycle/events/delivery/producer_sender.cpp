@@ -10,8 +10,7 @@
 #include <vector>
 
 #include "firn/base/spare_threads.h"
-#include "kafka_producer.h"
-#include "sender.h"
+#include "producer.h"
 
 namespace firn::events {
 namespace {
@@ -20,15 +19,15 @@ namespace asio = boost::asio;
 
 /// One blocking call. Shared with its spare thread, which may outlive the sender and the io thread.
 struct Call {
-  std::vector<Message> messages;  ///< The spare thread's until `outcome` is set. Empty: look for the topic.
+  std::vector<Message> messages;  ///< The spare thread's until `outcome` is set. Empty: probe.
   std::mutex mutex;
   std::optional<Result<>> outcome;
   std::function<void()> notify;  ///< Cleared when the caller stops waiting.
 
-  void run(KafkaProducer& producer) {
+  void run(Producer& producer) {
     Result<> result;
     try {
-      result = messages.empty() ? producer.find_topic() : producer.produce(messages);
+      result = messages.empty() ? producer.probe() : producer.produce(messages);
     } catch (const std::exception& thrown) {
       result = error(Errc::internal, thrown.what());
     }
@@ -49,14 +48,14 @@ struct Call {
 };
 
 /// The last owner may be an io thread, and rd_kafka_destroy waits for name lookups and connections.
-void destroy_on_spare_thread(KafkaProducer* producer) {
+void destroy_on_spare_thread(Producer* producer) {
   run_on_spare_thread([producer] { delete producer; });
 }
 
-class KafkaSender final : public Sender {
+class ProducerSender final : public Sender {
  public:
-  KafkaSender(const asio::any_io_executor& executor, Target target)
-      : target_(std::move(target)),
+  ProducerSender(const asio::any_io_executor& executor, std::function<std::unique_ptr<Producer>()> make_producer)
+      : make_producer_(std::move(make_producer)),
         finished_(std::make_shared<asio::steady_timer>(executor, asio::steady_timer::time_point::max())) {
     give_up_on_call();
   }
@@ -82,8 +81,8 @@ class KafkaSender final : public Sender {
  private:
   Task<> run(std::shared_ptr<Call> call) {
     if (closed_) co_return Errc::cancelled;
-    if (!producer_) producer_.reset(new KafkaProducer(target_), destroy_on_spare_thread);
-    const std::shared_ptr<KafkaProducer> producer = producer_;
+    if (!producer_) producer_.reset(make_producer_().release(), destroy_on_spare_thread);
+    const std::shared_ptr<Producer> producer = producer_;
     call->notify = [executor = finished_->get_executor(), weak = std::weak_ptr(finished_)] {
       asio::post(executor, [weak] {
         if (const auto timer = weak.lock()) timer->cancel();
@@ -96,21 +95,22 @@ class KafkaSender final : public Sender {
       boost::system::error_code ignored;
       co_await finished_->async_wait(asio::redirect_error(asio::use_awaitable, ignored));
     }
-    // A producer remembers a missing topic or a denied write for minutes, and a fatal error for good.
+    // Kafka's producer remembers a missing topic or a denied write for minutes, and a fatal error for good.
     if (!*call->outcome && producer_ == producer) producer_ = nullptr;
     co_return *call->outcome;
   }
 
-  const Target target_;
-  std::shared_ptr<KafkaProducer> producer_;             ///< Shared with the calls under way.
+  const std::function<std::unique_ptr<Producer>()> make_producer_;
+  std::shared_ptr<Producer> producer_;                  ///< Shared with the calls under way.
   const std::shared_ptr<asio::steady_timer> finished_;  ///< A queued notification refers to it weakly.
   bool closed_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<Sender> make_kafka_sender(const asio::any_io_executor& executor, const Target& target) {
-  return std::make_unique<KafkaSender>(executor, target);
+std::unique_ptr<Sender> make_producer_sender(const asio::any_io_executor& executor,
+                                             std::function<std::unique_ptr<Producer>()> make_producer) {
+  return std::make_unique<ProducerSender>(executor, std::move(make_producer));
 }
 
 }  // namespace firn::events
