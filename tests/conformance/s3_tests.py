@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs a checkout of ceph/s3-tests against firnd over HTTPS and compares what fails with what is known to fail.
 
-    build/venv/bin/python tests/conformance/s3_tests.py CHECKOUT PYTHON [--groups A,B] [pytest arguments]
+    build/venv/bin/python tests/conformance/s3_tests.py CHECKOUT PYTHON [--sites 1|2] [--groups A,B] [pytest arguments]
 
 CHECKOUT is a clone at the commit named in README.md beside this file, PYTHON an interpreter that has the suite's
 requirements. FIRND names the server to test. Exits with 0 if every test ran and exactly the listed tests failed.
@@ -22,6 +22,7 @@ import xml.etree.ElementTree as ElementTree
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
+from behind_haproxy import await_users, balanced_sites  # noqa: E402
 from identity_groups import adapted, identity_users  # noqa: E402
 
 from harness import oidc  # noqa: E402
@@ -112,11 +113,14 @@ def certificate(folder):
                     folder / "tls.key", "-out", folder / "tls.pem"], check=True, capture_output=True)
 
 
+def master_keys():
+    return {"FIRN_MASTER_KEY": ",".join(f"{name}:{base64.b64encode(os.urandom(32)).decode()}" for name in MASTER_KEYS)}
+
+
 def firn_over_tls(folder, flags=()):
     """A server that has started, with its drives in `folder`."""
     certificate(folder)
-    keys = ",".join(f"{name}:{base64.b64encode(os.urandom(32)).decode()}" for name in MASTER_KEYS)
-    return FirnServer(folder / "data", scheme="https", ca_file=folder / "tls.pem", environment={"FIRN_MASTER_KEY": keys},
+    return FirnServer(folder / "data", scheme="https", ca_file=folder / "tls.pem", environment=master_keys(),
                       flags=["--tls-cert", str(folder / "tls.pem"), "--tls-key", str(folder / "tls.key"), *flags]).start()
 
 
@@ -141,17 +145,27 @@ def outcomes_in(report):
 
 
 @contextlib.contextmanager
-def firn_with_tiers(folder, flags):
-    """A server whose tiers are buckets of a second one."""
+def firn_with_tiers(folder, flags, sites):
+    """A server, or a load balancer before `sites` sites, whose tiers are buckets of a further server."""
     folder.mkdir()
     with contextlib.ExitStack() as running:
         remote = FirnServer(folder / "remote", credentials=CREDENTIALS).start()
         running.callback(remote.stop)
-        server = firn_over_tls(folder, flags)
-        running.callback(server.stop)
-        for name in TIERS:
-            Tier(remote, name, name.lower()).add(server)
+        if sites:
+            server = running.enter_context(balanced_sites(folder, sites, flags, master_keys()))
+        else:
+            server = firn_over_tls(folder, flags)
+            running.callback(server.stop)
+        for number, each in enumerate(server.servers if sites else [server]):
+            for name in TIERS:
+                Tier(remote, name, f"{name.lower()}{number}").add(each)
         yield server
+
+
+def through_balancer(front, users):
+    """The suite's sections, once every site knows the users."""
+    await_users(front.servers, users)
+    return users | {"DEFAULT": {"host": front.host, "port": front.port, "is_secure": True, "ssl_verify": False}}
 
 
 def tests_of(checkout):
@@ -166,16 +180,16 @@ def needs_short_day(file, name):
     return group_of(name, file) == "lifecycle" and "_header_" not in name
 
 
-def run_claimed(suite, claimed, folder, arguments):
+def run_claimed(suite, claimed, folder, arguments, sites):
     """The IAM and STS groups run beside the others, because one of their tests sleeps for 15 minutes."""
     tests = [f"{file}::{name}" for file, name in claimed if group_of(name, file) in IDENTITY_GROUPS]
-    identity = run_identity_groups(suite, folder / "identity", [*PLUGINS, *tests, *arguments]) if tests else []
+    identity = run_identity_groups(suite, folder / "identity", [*PLUGINS, *tests, *arguments], sites) if tests else []
     with concurrent.futures.ThreadPoolExecutor() as pool:
         beside = pool.submit(list, identity)
-        return [*run_s3_groups(suite, claimed, folder, arguments), *beside.result()]
+        return [*run_s3_groups(suite, claimed, folder, arguments, sites), *beside.result()]
 
 
-def run_s3_groups(suite, claimed, folder, arguments):
+def run_s3_groups(suite, claimed, folder, arguments, sites):
     """The tests that wait for lifecycle rules run in parallel."""
     for short_day, flags, options in [(False, [], []), (True, ["--lifecycle-day", f"{DAY_SECONDS}s"], [f"-n{WAITING_PROCESSES}"])]:
         tests = [f"{file}::{name}" for file, name in claimed
@@ -183,18 +197,24 @@ def run_s3_groups(suite, claimed, folder, arguments):
         if not tests:
             continue
         inner = folder / ("short-day" if short_day else "real-day")
-        with firn_with_tiers(inner, flags) as server:
-            yield from run_suite(suite, inner, server.port, firn_users(server), [*PLUGINS, *options, *tests, *arguments])
+        with firn_with_tiers(inner, flags, sites) as server:
+            users = through_balancer(server, firn_users(server)) if sites else firn_users(server)
+            yield from run_suite(suite, inner, server.port, users, [*PLUGINS, *options, *tests, *arguments])
 
 
-def run_identity_groups(suite, folder, arguments):
-    """Over HTTP, because these tests make clients that verify certificates."""
+def run_identity_groups(suite, folder, arguments, sites):
+    """Without `sites` over HTTP, because these tests make clients that verify certificates."""
     with contextlib.ExitStack() as running:
         provider = running.enter_context(oidc.Provider())
-        server = FirnServer(folder / "data").start()
-        running.callback(server.stop)
+        if sites:
+            server = running.enter_context(balanced_sites(folder, sites, [], {}))
+        else:
+            server = FirnServer(folder / "data").start()
+            running.callback(server.stop)
         users = identity_users(server, provider, firn_users(server))
         users["DEFAULT"] = {"host": server.host, "port": server.port, "is_secure": False}
+        if sites:
+            users = through_balancer(server, users)
         yield from run_suite((adapted(suite[0], folder, provider), suite[1]), folder, server.port, users, arguments)
 
 
@@ -212,7 +232,9 @@ def differences(results, known, required):
 def main(checkout, python, *arguments):
     # The suite runs in another directory. A virtual environment's interpreter must stay a symbolic link.
     checkout, python = os.path.abspath(checkout), os.path.abspath(python) if os.sep in python else python
-    groups = WANTED
+    groups, sites = WANTED, 0
+    if arguments[:2] in (("--sites", "1"), ("--sites", "2")):
+        sites, arguments = int(arguments[1]), arguments[2:]
     if arguments[:1] == ("--groups",):
         groups, arguments = arguments[1].split(","), arguments[2:]
     if unknown := set(groups) - set(WANTED):
@@ -221,7 +243,7 @@ def main(checkout, python, *arguments):
     counts = collections.Counter((group_of(name, file), "excluded") for file, name in tests_of(checkout) if name in excluded)
     claimed = [(file, name) for file, name in tests_of(checkout) if name not in excluded and group_of(name, file) in groups]
     with tempfile.TemporaryDirectory(prefix="firn-s3-tests-") as folder:
-        results = run_claimed((checkout, python), claimed, pathlib.Path(folder), arguments)
+        results = run_claimed((checkout, python), claimed, pathlib.Path(folder), arguments, sites)
     counts.update((group, outcome) for _, group, outcome in results)
     # Arguments for pytest may select fewer tests.
     required = set() if arguments else {name for _, name in claimed} | set(known if groups == WANTED else ())

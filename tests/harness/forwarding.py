@@ -68,6 +68,13 @@ class ForwardingSites:
         for site in (self.east, self.west):
             site.link.change(**settings)
 
+    def cut_links(self):
+        """Closes the connections between the sites, and resets new ones until `restore_links`."""
+        self.change_links(accepts=False, close=True)
+
+    def restore_links(self):
+        self.change_links(accepts=True, up_back=True)
+
     def balancer(self, forwards=True):
         """Starts HAProxy. Returns an object with its address, and the `client` and `wire` of a server."""
         folder = self.root / "balancer"

@@ -46,7 +46,8 @@ class LongLink:
             return json.loads(self.process.stdout.readline())
 
     def change(self, **settings):
-        """Takes `rtt_ms`, `up`, and more `routes`."""
+        """Takes `rtt_ms`, `up`, and more `routes`. `up_back` is `up` for the target's bytes alone. Without `accepts`,
+        new connections are reset."""
         self.call(**settings)
 
     def close_connections(self):
@@ -79,13 +80,14 @@ class Relays:
     def __init__(self, loop):
         self.loop, self.rtt_ms, self.up = loop, 0, True
         self.counts, self.waiting, self.servers = collections.Counter(), set(), []
-        self.ends = set()
+        self.ends, self.up_back, self.accepts = set(), True, True
 
     async def serve(self):
         """Answers each line of standard input, until that is closed."""
         while line := await self.loop.run_in_executor(None, sys.stdin.readline):
             command = json.loads(line)
-            self.rtt_ms, self.up = command.get("rtt_ms", self.rtt_ms), command.get("up", self.up)
+            for name in command.keys() & {"rtt_ms", "up", "up_back", "accepts"}:
+                setattr(self, name, command[name])
             ports = [await self.listen(*route) for route in command.get("routes", [])]
             for end in list(self.ends) if command.get("close") else []:
                 end.line.clear()
@@ -146,7 +148,8 @@ class End(asyncio.Protocol):
 
     def deliver(self):
         now, delivered = self.loop.time(), 0
-        while self.line and self.line[0][0] <= now and self.relays.up and self.other and self.other.writable:
+        up = self.relays.up and (self.relays.up_back or self.counter == "bytes_out")
+        while self.line and self.line[0][0] <= now and up and self.other and self.other.writable:
             data = self.line.popleft()[1]
             delivered += len(data)
             self.other.write(data, self)
@@ -200,6 +203,8 @@ class NearEnd(End):
     async def connect(self):
         await asyncio.sleep(self.relays.rtt_ms / 1000)
         try:
+            if not self.relays.accepts:
+                raise ConnectionRefusedError
             _, self.other = await self.loop.create_connection(lambda: FarEnd(self.relays, self), *self.target)
         except OSError:
             self.refused = True
