@@ -119,6 +119,7 @@ firn_library(admin
     routes/table_access.cpp
     routes/bucket_backups.cpp
     routes/bucket_backups.h
+    routes/delta_protection.cpp
     routes/dialects.cpp
     health/backups.cpp
     space/usage_groups.cpp

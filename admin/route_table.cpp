@@ -95,6 +95,7 @@ JsonTask confirm_ldap_removals(const RouteRequest&, Node&, ldap::Server*);
 JsonTask add_ldap_user(const RouteRequest&, identity::Directory&, ldap::Server*);
 JsonTask add_ldap_group(const RouteRequest&, identity::Directory&, ldap::Server*);
 JsonTask set_bucket_dialect(const RouteRequest&, objects::Store&);
+JsonTask set_delta_protection(const RouteRequest&, objects::Store&);
 JsonTask get_quota(const RouteRequest&, objects::Store&);
 JsonTask change_quota(const RouteRequest&, objects::Store&);
 JsonTask get_kms_status(kms::Keys*);
@@ -316,6 +317,7 @@ constexpr Route kRoutes[]{
     {"POST", "ldap/removals", "firn:RemoveUser", respond<confirm_ldap_removals>},
     {"POST", "iam/import", "firn:ImportIam", respond<import_identities>},
     {"PUT", "dialects/{name}", "firn:SetBucketDialect", respond<set_bucket_dialect>},
+    {"PUT", "delta/{name}", "firn:SetDeltaProtection", respond<set_delta_protection>, On::bucket},
     {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>, On::bucket},
     {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>, On::bucket},
     {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>, On::bucket},

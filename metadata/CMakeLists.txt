@@ -15,6 +15,7 @@ firn_library(metadata_client
     src/versions.cpp
     src/wire.cpp
     src/catch_up.cpp
+    src/delta_protection.cpp
     src/dialect.cpp
     src/request_client.cpp
   HEADERS
@@ -40,6 +41,7 @@ firn_library(metadata_client
     include/firn/metadata/consumers.h
     include/firn/metadata/counters.h
     include/firn/metadata/checked_change.h
+    include/firn/metadata/delta_protection.h
     include/firn/metadata/dialect.h
     include/firn/metadata/import.h
     include/firn/metadata/replay.h

@@ -91,7 +91,9 @@ inline constexpr CodeRow kCodes[]{
      "Correct the clock if it is behind. If it is right, run 'firn table repair-times WAREHOUSE'."},
     {"catalog_failing", kWarning,
      "Bring the catalog back, or give new credentials with 'firn catalog add {0} --replace'."},
-    {"lifecycle_breaks_table", kWarning, "Narrow or remove the rule. 'firn lifecycle check {0}' lists the tables."},
+    {"lifecycle_breaks_table", kWarning,
+     "For Delta and Hudi tables, run 'firn bucket set {0} --delta protect'. Otherwise narrow or remove the rule. 'firn "
+     "lifecycle check {0}' lists the tables."},
     {"system_table_stalled", kWarning, "Remove the cause. Rows wait for the table as long as there is room for them."},
     {"journal_incomplete", kWarning, "The server log has the cause. The changes cannot be recovered."},
     {"ldap_user_unchecked", kWarning, "Remove the cause that 'firn jobs' shows for ldap-sync, or disable the user."},

@@ -135,6 +135,7 @@ constexpr auto kNames = std::to_array<Name>({
     FIRN_NAME(kms_not_configured),
     FIRN_NAME(kms_unavailable),
     FIRN_NAME(no_such_kms_key),
+    FIRN_NAME(delta_log_entry_exists),
 });
 
 #undef FIRN_NAME

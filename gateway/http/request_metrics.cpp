@@ -61,13 +61,16 @@ RequestMetrics::RequestMetrics(MetricRegistry& registry)
       wrong_credentials_(rejections(registry, "credentials")),
       expired_credentials_(rejections(registry, "expired")),
       denials_(rejections(registry, "denied")),
-      authorizer_failures_(rejections(registry, "authorizer_unavailable")) {}
+      authorizer_failures_(rejections(registry, "authorizer_unavailable")),
+      delta_overwrites_(registry.counter("firn_delta_overwrites_rejected_total",
+                                         "Writes that would have replaced a protected Delta log entry")) {}
 
 void RequestMetrics::count_rejection(Errc code) {
   if (is_failed_sign_in(code)) wrong_credentials_.add();
   if (code == Errc::expired_token) expired_credentials_.add();
   if (code == Errc::access_denied) denials_.add();
   if (code == Errc::authorizer_unavailable) authorizer_failures_.add();
+  if (code == Errc::delta_log_entry_exists) delta_overwrites_.add();
 }
 
 RequestMetrics::Row& RequestMetrics::row(std::string_view operation) {

@@ -49,6 +49,7 @@ class RequestMetrics {
   Counter& expired_credentials_;
   Counter& denials_;
   Counter& authorizer_failures_;
+  Counter& delta_overwrites_;
 };
 
 }  // namespace firn::gateway

@@ -3,6 +3,7 @@
 
 #include "firn/base/try.h"
 #include "firn/gateway/journal.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/versions.h"
 #include "firn/objects/names.h"
@@ -245,6 +246,10 @@ Task<Reply> get_bucket_location(Request& request) {
   if (region != kUsEast1) xml.raw(region);
   Reply reply = xml_reply(std::move(xml));
   if (has_minio_dialect(request)) reply.add(std::string(metadata::kDialectHeader), "minio");
+  const KnownBucket* const known = request.access->buckets().loaded(request.bucket);
+  if (known != nullptr && known->settings && known->settings->find(metadata::kDeltaProtectionKey) != nullptr) {
+    reply.add(std::string(metadata::kDeltaProtectionHeader), "protect");
+  }
   co_return reply;
 }
 

@@ -14,6 +14,7 @@
 #include "firn/iceberg/read_object.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/wording.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/table_queue.h"
 #include "firn/objects/store.h"
 #include "foreign_tables.h"
@@ -76,7 +77,7 @@ class Examination {
     for (const Rule& rule : rules_) {
       if (!has_expiry(rule)) continue;
       CO_TRY_LET(const auto tables, co_await search_.find(rule.filter.prefix.value_or("")));
-      for (const tiering::ForeignTable& table : tables) warn(rule, table);
+      for (const tiering::ForeignTable& table : tables) CO_TRY(co_await warn_unless_spared(rule, table));
     }
     if (covered_ > kListedTablesMax) {
       findings_.notes.push_back(fmt::format("The rules cover {} of the built-in catalog.",
@@ -124,7 +125,8 @@ class Examination {
       findings_.notes.push_back(std::move(note));
       if (expiry == nullptr) continue;
       CO_TRY_LET(const std::string_view format, co_await search_.other_format_in(location));
-      if (!format.empty()) warn(*expiry, {location, format});
+      const tiering::ForeignTable beside{location, format};
+      if (!format.empty()) CO_TRY(co_await warn_unless_spared(*expiry, beside));
       CO_TRY_LET(const bool encrypted, co_await is_encrypted(table));
       if (encrypted) warn(*expiry, {location, "encrypted Iceberg"});
     }
@@ -138,6 +140,19 @@ class Examination {
     const auto text = co_await read_object_part(store_, bucket_.id, key, start);
     // A table whose metadata is unreadable must not hide the warnings about the others.
     co_return text && text->find("\"encryption.key-id\"") != std::string::npos;
+  }
+
+  Task<> warn_unless_spared(const Rule& rule, const tiering::ForeignTable& table) {
+    metadata::FindSparedFolders query{.bucket = bucket_.id};
+    query.keys.push_back(table.location);
+    CO_TRY_LET(const auto found, co_await metadata::find_spared_folders(store_.metadata(), std::move(query)));
+    if (found.spares(0)) {
+      findings_.spared.insert(table.location.substr(0, *found.folders.front().length));
+    } else if (!found.is_protected || table.format == "Iceberg") {
+      // In a protected bucket, a Delta or Hudi folder that is not spared holds only the remains of a dropped table.
+      warn(rule, table);
+    }
+    co_return Unit{};
   }
 
   void warn(const Rule& rule, const tiering::ForeignTable& table) {

@@ -7,6 +7,7 @@
 
 #include "firn/base/invariant.h"
 #include "firn/metadata/catalog.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/site_settings.h"
 #include "firn/metadata/sites.h"
 #include "services.h"
@@ -79,6 +80,22 @@ Task<> expire_steps(Services& services, BucketId bucket, Batch& batch, std::span
   co_return Unit{};
 }
 
+Task<> spare_protected_tables(Services& services, BucketId bucket, Batch& batch, UnixMs now_ms) {
+  metadata::FindSparedFolders query{.bucket = bucket};
+  std::vector<KeyPlan*> asked;
+  for (KeyPlan& plan : batch.plans()) {
+    if (!plan.expires_current()) continue;
+    asked.push_back(&plan);
+    query.keys.push_back(plan.key());
+  }
+  if (asked.empty()) co_return Unit{};
+  CO_TRY_LET(const auto found, co_await metadata::find_spared_folders(services.metadata, std::move(query)));
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    if (found.spares(i)) asked[i]->spare_current(now_ms);
+  }
+  co_return Unit{};
+}
+
 /// One batch of an expiry or upload queue.
 Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock& clock) {
   CO_TRY_LET(const bool writes, co_await may_expire(services, queue, clock));
@@ -89,6 +106,7 @@ Task<> expire_batch(Services& services, metadata::BucketQueue queue, const Clock
   if (!writes) {
     for (KeyPlan& plan : batch.plans()) plan.postpone({}, clock.now_unix_ms());
   }
+  CO_TRY(co_await spare_protected_tables(services, queue.bucket, batch, clock.now_unix_ms()));
   std::vector<PlannedStep> steps;
   for (KeyPlan& plan : batch.plans()) {
     for (const Step& step : plan.steps()) steps.push_back({&plan, &step});

@@ -10,6 +10,7 @@
 #include "firn/lifecycle/table_advisor.h"
 #include "firn/metadata/changes.h"
 #include "firn/metadata/consumers.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/tiers.h"
 
 namespace firn::lifecycle {
@@ -20,6 +21,8 @@ using metadata::TableClaim;
 /// Shared between the rules' prefixes. Reading so many takes about a second.
 constexpr std::uint64_t kVersionsMax = 100'000;
 constexpr std::uint64_t kUploadsMax = 10'000;
+/// Further folders are only counted.
+constexpr std::size_t kNamedFoldersMax = 100;
 
 /// The prefixes of the enabled rules, without those that another one covers.
 std::vector<std::string> covering_prefixes(const Rules& rules) {
@@ -57,6 +60,16 @@ std::string missing_tier_warning(const std::string& tier) {
          tier + " --url URL --bucket BUCKET`.";
 }
 
+void note_spared(const std::string& bucket, const std::set<std::string>& folders, std::vector<std::string>& notes) {
+  std::size_t named = 0;
+  for (const std::string& folder : folders) {
+    if (++named > kNamedFoldersMax) break;
+    notes.push_back("Delta protection keeps all objects in s3://" + bucket + "/" + folder + " from expiring.");
+  }
+  if (folders.size() > kNamedFoldersMax)
+    notes.push_back("It spares " + std::to_string(folders.size()) + " folders in all.");
+}
+
 /// Adds up the next expiry and the next transition of each version under the rules' prefixes.
 class Forecast {
  public:
@@ -91,6 +104,8 @@ class Forecast {
     result["sample"] = is_sample_;
   }
 
+  const std::set<std::string>& spared() const { return spared_; }
+
  private:
   struct Total {
     std::uint64_t count = 0, bytes = 0, due = 0;
@@ -122,7 +137,8 @@ class Forecast {
     total.last_ms = std::max({total.last_ms, action->due_ms, now_ms_});
   }
 
-  void add_version(const metadata::KeyedVersion& found, TableClaim claim, bool is_oldest) {
+  void add_version(const metadata::KeyedVersion& found, TableClaim claim, bool is_oldest,
+                   std::optional<std::uint64_t> spared_length) {
     position_ = found.latest ? 0 : position_ + 1;
     ++examined_;
     if (claim == TableClaim::pinned || claim == TableClaim::undecided) {
@@ -131,7 +147,13 @@ class Forecast {
     }
     const Version version{found.key, found.object, found.latest, found.latest && is_oldest,
                           newer_noncurrent_at(position_)};
-    add(evaluator_.expiry(version), found.object.size_bytes);
+    const std::optional<Action> expiry = evaluator_.expiry(version);
+    if (spared_length && expiry && expiry->kind == Action::Kind::expire_current) {
+      ++table_versions_;
+      spared_.insert(found.key.substr(0, *spared_length));
+    } else {
+      add(expiry, found.object.size_bytes);
+    }
     if (claim == TableClaim::located && found.latest) return;
     add(evaluator_.transition(version, now_ms_), found.object.size_bytes);
   }
@@ -147,8 +169,11 @@ class Forecast {
       metadata::GetTableClaims query{.bucket = bucket_};
       for (const auto& row : rows) query.keys.push_back(row.key);
       CO_TRY_LET(const auto claims, co_await metadata_.read(query));
+      metadata::FindSparedFolders folders{.bucket = bucket_, .keys = std::move(query.keys)};
+      CO_TRY_LET(const auto found, co_await metadata::find_spared_folders(metadata_, std::move(folders)));
       for (std::size_t i = 0; i < rows.size(); ++i) {
-        add_version(rows[i], claims[i], i + 1 == rows.size() ? !page.truncated : rows[i + 1].latest);
+        const bool is_oldest = i + 1 == rows.size() ? !page.truncated : rows[i + 1].latest;
+        add_version(rows[i], claims[i], is_oldest, found.spares(i) ? found.folders[i].length : std::nullopt);
       }
       if (!page.truncated) co_return Unit{};
       scan.after = metadata::ScanPoint{rows.back().key, rows.back().object.version.sequence};
@@ -183,6 +208,7 @@ class Forecast {
   std::map<std::tuple<const Rule*, Action::Kind, std::string_view>, Total> totals_;
   std::uint64_t position_ = 0;  ///< The last version's position among its key's versions.
   std::uint64_t examined_ = 0, table_versions_ = 0;
+  std::set<std::string> spared_;
   bool is_sample_ = false;
 };
 
@@ -219,7 +245,9 @@ Task<boost::json::object> forecast(Services& services, std::string bucket_name) 
   CO_TRY_LET(boost::json::object scan, co_await scan_status(services.metadata, bucket.id));
   result["scan"] = std::move(scan);
   result["paused"] = services.paused();
-  CO_TRY_LET(const TableFindings findings, co_await services.tables.examine(bucket, stored->rules));
+  CO_TRY_LET(TableFindings findings, co_await services.tables.examine(bucket, stored->rules));
+  findings.spared.insert(actions.spared().begin(), actions.spared().end());
+  note_spared(bucket.name, findings.spared, findings.notes);
   boost::json::array warnings(findings.warnings.begin(), findings.warnings.end());
   for (const std::string& tier : missing_tiers) warnings.emplace_back(missing_tier_warning(tier));
   result["warnings"] = std::move(warnings);

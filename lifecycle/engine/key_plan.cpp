@@ -19,6 +19,8 @@ constexpr UnixMs kDaysBetweenLocatedChecks = 7;
 /// often. So a busy key with a long history cannot keep the worker reading.
 constexpr std::uint64_t kVersionsPerQuietDay = 1'000'000;
 
+bool is_expiry_of_current(const Step& step) { return step.action.kind == Action::Kind::expire_current; }
+
 Result<> check_expired(const metadata::KeyedVersion& found, const Step& step, UnixMs day_ms, UnixMs now_ms) {
   const Rule& rule = *step.action.rule;
   const auto have_passed = [&](std::optional<std::uint32_t> days, UnixMs since_ms) {
@@ -95,6 +97,13 @@ void KeyPlan::revisit_at(UnixMs time_ms) { progress_.next_ms = std::min(progress
 void KeyPlan::postpone(std::string_view tier, UnixMs now_ms) {
   const auto matches = [tier](const Step& step) { return step.action.tier == tier; };
   if (std::erase_if(steps_, matches) != 0) revisit_at(now_ms + pace_.hour_ms);
+}
+
+bool KeyPlan::expires_current() const { return std::ranges::any_of(steps_, is_expiry_of_current); }
+
+void KeyPlan::spare_current(UnixMs now_ms) {
+  std::erase_if(steps_, is_expiry_of_current);
+  revisit_at(now_ms + kDaysBetweenLocatedChecks * pace_.day_ms);
 }
 
 void KeyPlan::note_failure(Errc failure, UnixMs now_ms) {

@@ -27,11 +27,15 @@ class KeyPlan {
   KeyPlan(const metadata::DueKey& due, metadata::DueQueue queue, const Evaluator& evaluator, const Pace& pace,
           UnixMs now_ms);
 
+  const std::string& key() const { return key_; }
   const std::vector<Step>& steps() const { return steps_; }
   /// The key is evaluated again at this time at the latest.
   void revisit_at(UnixMs time_ms);
   /// Drops the steps to `tier`, or those without a tier if it is empty. They are planned again in an hour.
   void postpone(std::string_view tier, UnixMs now_ms);
+  bool expires_current() const;
+  /// Drops that step, because the object belongs to a protected table. It is planned again in some days.
+  void spare_current(UnixMs now_ms);
   /// Schedules the retry of a step that failed.
   void note_failure(Errc failure, UnixMs now_ms);
   metadata::DueUpdate update(UnixMs now_ms) const;

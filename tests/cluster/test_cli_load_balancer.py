@@ -82,6 +82,7 @@ SCRIPTS = {
         bucket create media --versioning
         bucket list => media
         bucket set media --dialect minio
+        bucket set media --delta protect
         bucket show media => minio
         quota set media 1GiB
         quota show media => 1.0 GiB

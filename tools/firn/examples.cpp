@@ -51,6 +51,7 @@ constexpr std::string_view kExamples[]{
     "firn bucket list",
     "firn bucket show lake",
     "firn bucket set media --dialect minio",
+    "firn bucket set lake --delta protect",
     "firn bucket delete scratch",
     "firn catalog add nessie --url http://nessie.example.com:19120/iceberg --warehouse lake",
     "firn catalog list",

@@ -3,6 +3,8 @@ target_sources(firn_metadata PRIVATE
   check_versions.cpp
   check_versions.h
   commands.cpp
+  delta_tables.cpp
+  delta_tables.h
   key_versions.cpp
   key_versions.h
   object_lock.cpp

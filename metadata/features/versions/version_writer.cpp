@@ -6,6 +6,7 @@
 #include "firn/hash/checksum.h"
 #include "rows/bytes.h"
 #include "sites/bindings.h"
+#include "versions/delta_tables.h"
 #include "versions/object_lock.h"
 #include "versions/reachable_keys.h"
 #include "versions/version_rows.h"
@@ -53,6 +54,7 @@ Result<> VersionWriter::expect_writable() const {
 }
 
 Result<> VersionWriter::add(std::string_view key, Object& version, std::optional<Object> current, Change change) {
+  if (current) TRY(check_log_entry_is_kept(context_, bucket_, key, *current, version));
   TRY_LET(Displaced displaced, find_displaced(key, std::move(current), versioning_.state != State::enabled));
   if (!version.delete_marker && version.attributes.retention.mode == RetentionMode::none) {
     TRY_LET(version.attributes.retention, default_retention(versioning_.default_retention, context_.command_ms));

@@ -11,6 +11,7 @@
 #include "firn/iceberg/table_commands.h"
 #include "firn/import/encryption.h"
 #include "firn/lifecycle/rules.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/dialect.h"
 #include "firn/metadata/due_keys.h"
 #include "firn/metadata/entry_value.h"
@@ -22,8 +23,9 @@ namespace {
 using metadata::InitialEntry;
 
 /// The owner and the ACL name accounts of the former store, and a quota could stop the restore.
-constexpr auto kInitialSettings = std::to_array<std::string_view>(
-    {"cors", metadata::kDialectKey, "ownershipControls", "policy", "publicAccessBlock", "tagging"});
+constexpr auto kInitialSettings =
+    std::to_array<std::string_view>({"cors", metadata::kDeltaProtectionKey, metadata::kDialectKey, "ownershipControls",
+                                     "policy", "publicAccessBlock", "tagging"});
 constexpr std::string_view kEncryptionSetting = "encryption";
 
 bool is_initial(const InitialEntry& entry) {

@@ -31,7 +31,9 @@ constexpr Option kBucketCreateOptions[]{
 
 constexpr Option kBucketSetOptions[]{
     kBucketName,
-    {"--dialect", Option::Kind::text, "NAME", "Whose S3 behaviour the bucket has: aws or minio.", true},
+    {"--dialect", Option::Kind::text, "NAME", "Whose S3 behaviour the bucket has: aws or minio."},
+    {"--delta", Option::Kind::text, "protect|off",
+     "Protect Delta commits from overwrites, and Delta and Hudi tables from expiry."},
 };
 
 /// An unchecked name could address an object or another API.
@@ -134,7 +136,7 @@ constexpr BucketSetting kBucketSettings[]{
 Result<object> request_bucket_show(const Arguments& arguments, const Environment& environment) {
   TRY_LET(const std::string path, bucket_path(arguments));
   TRY_LET(const AdminClient server, connect(arguments, environment));
-  object result{{"bucket", arguments.text("BUCKET")}, {"dialect", nullptr}};
+  object result{{"bucket", arguments.text("BUCKET")}, {"dialect", nullptr}, {"delta", nullptr}};
   std::size_t denied = 0;
   for (const BucketSetting& setting : kBucketSettings) {
     const auto response = server.call_s3({.method = "GET", .path = path, .query = {{setting.subresource, ""}}});
@@ -148,6 +150,7 @@ Result<object> request_bucket_show(const Arguments& arguments, const Environment
       if (setting.subresource == std::string_view("location")) {
         const std::string_view dialect = response->header("x-firn-dialect");
         result["dialect"] = dialect.empty() ? "aws" : dialect;
+        result["delta"] = response->header("x-firn-delta").empty() ? "off" : "protect";
       }
     } else if (response.code() != Errc::not_found || response.error().message.starts_with("NoSuchBucket:")) {
       return response.error();
@@ -162,17 +165,28 @@ Report render_bucket_show(const object& result, const Arguments&) {
   for (auto& member : shown) {
     if (member.value().is_null()) member.value() = "unknown (access denied)";
   }
-  std::vector<Field> lines{{"Bucket", "bucket"}, {"Dialect", "dialect"}};
+  std::vector<Field> lines{{"Bucket", "bucket"}, {"Dialect", "dialect"}, {"Delta tables", "delta"}};
   for (const BucketSetting& setting : kBucketSettings) lines.push_back({setting.label, setting.member});
   return {format_record(shown, lines)};
 }
 
 Result<object> request_bucket_set(const Arguments& arguments, const Environment& environment) {
-  TRY_LET(const std::string path, path_of_name("dialects", arguments.text("BUCKET")));
-  return call(arguments, environment, "PUT", path, {{"dialect", lower_case(arguments.text("--dialect"))}});
+  const std::string dialect = lower_case(arguments.text("--dialect")), delta = lower_case(arguments.text("--delta"));
+  // Two requests could succeed in part.
+  if (dialect.empty() == delta.empty()) return usage("give either --dialect or --delta");
+  TRY_LET(const std::string path, path_of_name(delta.empty() ? "dialects" : "delta", arguments.text("BUCKET")));
+  if (delta.empty()) return call(arguments, environment, "PUT", path, {{"dialect", dialect}});
+  return call(arguments, environment, "PUT", path, {{"delta", delta}});
 }
 
 Report render_bucket_set(const object& result, const Arguments&) {
+  if (result.contains("delta")) {
+    const std::string_view state =
+        text_at(result, "delta") == "protect"
+            ? "on: no write replaces a Delta commit, and expiry rules skip Delta and Hudi tables"
+            : "off";
+    return {fmt::format("Delta protection of bucket {} is {}.\n", text_at(result, "bucket"), state)};
+  }
   const std::string_view effect =
       text_at(result, "dialect") == "minio" ? "/a and a are the same key" : "/a and a are different keys";
   return {fmt::format("Bucket {} has the dialect {}: {}.\n", text_at(result, "bucket"), text_at(result, "dialect"),
@@ -197,7 +211,8 @@ constexpr Command kBucketCommands[]{
     {"bucket list", "List the buckets that the caller may see.", {}, request_bucket_list, render_bucket_list},
     {"bucket show", "Show a bucket's main settings.", kBucketNameOptions, request_bucket_show, render_bucket_show,
      "For its size, run firn usage."},
-    {"bucket set", "Change a bucket's dialect.", kBucketSetOptions, request_bucket_set, render_bucket_set,
+    {"bucket set", "Change a bucket's dialect or Delta protection.", kBucketSetOptions, request_bucket_set,
+     render_bucket_set,
      "With MinIO's dialect, a bucket drops a key's leading slash, ignores ACLs, and accepts requests from web pages of "
      "any origin. The change fails if a stored key starts with a slash."},
     {"bucket delete", "Delete an empty bucket.", kBucketNameOptions, request_bucket_delete, render_bucket_delete,

@@ -66,7 +66,7 @@ Report render_lifecycle(const boost::json::object& result, const Arguments&) {
               ? "This is a sample: only the first keys under each prefix were examined (" + examined + ").\n"
               : "Examined " + examined + ".\n";
   if (const std::uint64_t kept = number_in(result, "table_versions"); kept != 0) {
-    text += "Not counted: " + format_count(kept, "version") + " that Iceberg tables need.\n";
+    text += "Not counted: " + format_count(kept, "version") + " that tables need.\n";
   }
   const auto scan = object_at(result, "scan");
   text += flag_in(scan, "running") ? fmt::format("Scanning existing objects: {} of {} versions.\n",

@@ -152,6 +152,9 @@ enum class Errc : std::uint16_t {
   kms_unavailable,  ///< The KMS does not respond, or cannot unwrap a key.
   no_such_kms_key,
 
+  // Protected tables.
+  delta_log_entry_exists,
+
   kCount,
 };
 

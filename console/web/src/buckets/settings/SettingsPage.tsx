@@ -7,6 +7,7 @@ import { BucketHeader } from "../BucketHeader";
 import { TagsPanel } from "../Tags";
 import { AnonymousAccessPanel } from "./AnonymousAccess";
 import { DeleteBucketPanel } from "./DeleteBucket";
+import { DeltaProtectionPanel } from "./DeltaProtection";
 import { EncryptionPanel } from "./Encryption";
 import { ObjectLockPanel } from "./ObjectLock";
 import { PolicyPanel } from "./Policy";
@@ -42,6 +43,7 @@ export function SettingsPage({ bucket }: { bucket: string }) {
         <PublicAccessBlockPanel bucket={bucket} />
         <AnonymousAccessPanel bucket={bucket} />
         <PolicyPanel bucket={bucket} />
+        <DeltaProtectionPanel bucket={bucket} />
         <SpacePanel bucket={bucket} />
       </SimpleGrid>
       <DeleteBucketPanel bucket={bucket} />

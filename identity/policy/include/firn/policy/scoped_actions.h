@@ -35,6 +35,7 @@ inline constexpr auto kScopedActions = [] {
       {"firn:SetQuota", bucket, platform},
       {"firn:ClearQuota", bucket, platform},
       {"firn:CheckLifecycle", bucket, platform},
+      {"firn:SetDeltaProtection", bucket, platform},
       {"firn:ListTables", tables, team, {kLoadTable}},
       {"firn:ListDroppedTables", tables, team, {kLoadTable}},
       {"firn:GetTable", tables, team, {kLoadTable}},

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,8 @@ struct TableFindings {
   std::vector<std::string> warnings;
   /// One sentence for each table of the built-in catalog that a rule covers.
   std::vector<std::string> notes;
+  /// The folders of the Delta and Hudi tables that the bucket's Delta protection keeps from expiring.
+  std::set<std::string> spared;
   /// The number of tables that expiry could break. Their warnings come first.
   std::size_t endangered = 0;
 };
