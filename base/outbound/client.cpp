@@ -255,9 +255,15 @@ Task<std::unique_ptr<Download>> Client::exchange(Request request, std::optional<
   for (bool more = true; more;) {
     co_await transfer.await_demand();
     if (transfer.ended() || transfer.has_head()) break;
-    CO_TRY_LET(const std::span<const ByteView> pieces, co_await body.next());
-    more = !pieces.empty();
-    co_await transfer.write(pieces);
+    const auto pieces = co_await transfer.await_pieces(body);
+    if (transfer.ended() || transfer.has_head()) break;
+    if (!pieces) co_return pieces.error();
+    more = !pieces->empty();
+    co_await transfer.write(*pieces);
+  }
+  co_await transfer.await_head();
+  if (!transfer.has_head() && transfer.attempt().sent && !response->request.idempotent) {
+    co_return failure(state.target, Errc::ambiguous, transfer.attempt().reason);
   }
   co_return co_await state.await_response(std::move(response));
 }

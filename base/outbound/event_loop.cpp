@@ -1,6 +1,7 @@
 #include "event_loop.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -44,6 +45,7 @@ EventLoop::~EventLoop() {
 }
 
 void EventLoop::add(CURL* easy, Done done) {
+  last_socket_ = CURL_SOCKET_BAD;  // libcurl may close it now.
   transfers_.emplace(easy, std::move(done));
   if (curl_multi_add_handle(multi_, easy) != CURLM_OK) finish(easy, CURLE_FAILED_INIT);
 }
@@ -52,12 +54,18 @@ void EventLoop::remove(CURL* easy) {
   if (transfers_.erase(easy) != 0) curl_multi_remove_handle(multi_, easy);
 }
 
+bool EventLoop::is_last_connection_closed() const {
+  pollfd watched{.fd = last_socket_, .events = POLLIN, .revents = 0};
+  return last_socket_ != CURL_SOCKET_BAD && ::poll(&watched, 1, 0) > 0;
+}
+
 void EventLoop::fail_all(CURLcode code) {
   while (!transfers_.empty()) finish(transfers_.begin()->first, code);
 }
 
 void EventLoop::finish(CURL* easy, CURLcode code) {
   const Done done = std::move(transfers_.at(easy));
+  if (code == CURLE_OK) curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &last_socket_);
   remove(easy);
   done(code);
 }

@@ -29,6 +29,9 @@ class EventLoop : public std::enable_shared_from_this<EventLoop> {
   void add(CURL* easy, Done done);
   /// Aborts a transfer without calling its `done`. Does nothing if it has ended.
   void remove(CURL* easy);
+  /// Whether the peer has closed the connection that the last transfer has left in the pool. libcurl 7.88 would use it
+  /// again, because it takes an unread TLS close_notify for a sign of life.
+  bool is_last_connection_closed() const;
   /// Ends all transfers with this result.
   void fail_all(CURLcode code);
 
@@ -47,6 +50,7 @@ class EventLoop : public std::enable_shared_from_this<EventLoop> {
   boost::asio::steady_timer timer_;
   std::map<curl_socket_t, std::shared_ptr<Watch>> watches_;  ///< Queued handlers refer to a watch weakly.
   std::map<CURL*, Done> transfers_;
+  curl_socket_t last_socket_ = CURL_SOCKET_BAD;
 };
 
 }  // namespace firn::outbound

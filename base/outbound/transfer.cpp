@@ -84,10 +84,18 @@ asio::awaitable<void> Transfer::write(std::span<const ByteView> pieces) {
   unsent_ = {};
 }
 
+Task<std::span<const ByteView>> Transfer::await_pieces(BodyProducer& body) {
+  awaited_body_ = &body;
+  auto pieces = co_await body.next();
+  awaited_body_ = nullptr;
+  co_return pieces;
+}
+
 asio::awaitable<std::size_t> Transfer::read(MutableBytes into) {
   room_ = into;
   unread_.erase(0, fill(room_, as_bytes(unread_)));
-  if (!room_.empty()) resume();
+  // A transfer whose upload is paused does not end, even when its response is complete.
+  if (!room_.empty() || streaming_.request()) resume();
   co_await wait_for(Goal::filled);
   co_return into.size() - std::exchange(room_, {}).size();
 }
@@ -97,6 +105,7 @@ void Transfer::end(End end, std::string reason) {
   loop_.remove(easy_.get());
   attempt_.end = end;
   attempt_.reason = std::move(reason);
+  if (awaited_body_ != nullptr) awaited_body_->interrupt();
   wake_.cancel();
 }
 
@@ -168,7 +177,8 @@ void Transfer::set_connection(const std::string& address) {
   set(CURLOPT_NOSIGNAL, 1L);
   // libcurl sends any request again, unasked, if a reused connection closes without a response.
   const bool is_exchange = streaming_.request() && streaming_.response;
-  set(CURLOPT_FRESH_CONNECT, request_.idempotent || is_exchange ? 0L : 1L);
+  const bool reuses = is_exchange ? !loop_.is_last_connection_closed() : request_.idempotent;
+  set(CURLOPT_FRESH_CONNECT, reuses ? 0L : 1L);
 }
 
 void Transfer::set_trust() {
@@ -321,6 +331,7 @@ void Transfer::add_header_line(std::string_view line) {
     response.status = static_cast<unsigned>(status);
     curl_easy_getinfo(easy_.get(), CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &content_length_);
     has_head_ = true;
+    if (awaited_body_ != nullptr) awaited_body_->interrupt();
     wake_.cancel();
   }
 }

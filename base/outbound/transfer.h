@@ -54,6 +54,8 @@ class Transfer {
   boost::asio::awaitable<void> connect(const std::string& address, const Headers& further_headers);
   /// Waits until libcurl asks for more of the body, or the response has begun.
   boost::asio::awaitable<void> await_demand() { return wait_for(Goal::demand); }
+  /// `body.next`, which is interrupted if the response begins or the transfer ends.
+  Task<std::span<const ByteView>> await_pieces(BodyProducer& body);
   /// Waits until libcurl has copied the pieces. None end a chunked body.
   boost::asio::awaitable<void> write(std::span<const ByteView> pieces);
   boost::asio::awaitable<void> await_head() { return wait_for(Goal::head); }
@@ -114,6 +116,7 @@ class Transfer {
   std::size_t unsent_offset_ = 0;  ///< Within the first piece.
   std::uint64_t produced_ = 0;
   bool wrote_last_chunk_ = false;
+  BodyProducer* awaited_body_ = nullptr;
   MutableBytes room_;   ///< The rest of the reader's buffer.
   std::string unread_;  ///< Empty unless `room_` is.
 

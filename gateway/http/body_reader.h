@@ -37,6 +37,8 @@ class BodyReader final : public RequestBody {
 
   /// For a forwarded request: the length that the client has stated, which the outer head may not repeat.
   void state_length(std::optional<std::uint64_t> bytes) { length_bytes_ = bytes; }
+  /// Makes a `read` that waits for the client fail. The connection can still carry the response.
+  void interrupt() { connection_.transport().cancel_read(); }
   /// The client sends no body until the first read.
   bool awaits_continue() const { return continue_wanted_; }
   /// Nothing of this body is left on the wire.

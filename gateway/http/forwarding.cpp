@@ -12,6 +12,7 @@
 
 #include "firn/base/try.h"
 #include "firn/objects/store.h"
+#include "s3/copy_source.h"
 #include "s3/get_object.h"
 #include "s3/handlers.h"
 #include "s3/request_access.h"
@@ -44,6 +45,10 @@ class RelayedBody final : public ReplyBody {
   const std::uint64_t length_bytes_;
   std::vector<std::byte> piece_;
 };
+
+/// Whether the operation is about this site's own configuration or changes. Those on an object are forwarded even if a
+/// replica would accept them, because the writer has the upload and reports the restore.
+bool stays_at_site(const Operation& operation) { return operation.rules.is_local && operation.scope == Scope::bucket; }
 
 /// The version that this replica would serve. It is only a proposal to the writer, so a failure is no error.
 boost::asio::awaitable<std::optional<metadata::FoundObject>> find_local_version(const Request& request,
@@ -79,16 +84,28 @@ Task<std::optional<Reply>> Forwarding::forward(const KnownBucket* bucket, const 
   if (bucket != nullptr && !bucket->found && bucket->failure) co_return std::optional<Reply>();
   metadata::Client& metadata = request_.access->buckets().client();
   const std::string name = bucket != nullptr ? bucket->name : std::string();
+  // For a site's own configuration, the home only tells whether the bucket is missing or has not arrived yet.
+  const bool is_own = operation != nullptr && stays_at_site(*operation);
+  const bool is_known = bucket != nullptr && bucket->found.code() != Errc::no_such_bucket;
+  if (is_own && is_known && !accepted_) co_return std::optional<Reply>();
   if (accepted_) {
     CO_TRY(co_await request_.relay->check_decides(metadata, name));
+    if (is_own && is_known) co_return Errc::replica_not_ready;
     co_return std::optional<Reply>();
   }
   CO_TRY_LET(auto writer, co_await request_.relay->find_writer(metadata, name));
   if (!writer) co_return std::optional<Reply>();
+  if (operation != nullptr && operation->rules.source == SourceRights::read) {
+    CO_TRY(co_await check_source_is_elsewhere(request_));
+  }
   const bool gets_object = operation != nullptr && operation->handle == get_object;
   const metadata::Bucket* const replica = gets_object && bucket != nullptr && bucket->found ? &*bucket->found : nullptr;
-  CO_TRY_LET(Reply reply, co_await relay(std::move(writer), replica));
-  co_return std::optional(std::move(reply));
+  Result<Reply> reply = co_await relay(std::move(writer), replica);
+  if (reply) co_return std::optional(*std::move(reply));
+  // The catalog has an error of its own for an unknown outcome. In S3 it is any 5xx.
+  Error failure = std::move(reply).error();
+  if (failure.code == Errc::ambiguous && operation != nullptr) failure.code = Errc::site_unreachable;
+  co_return failure;
 }
 
 Task<std::optional<Reply>> Forwarding::forward(std::string_view bucket) {
@@ -119,7 +136,8 @@ SiteRelay::Upload Forwarding::upload() {
   const bool only_reads = request_.method == Verb::get || request_.method == Verb::head;
   SiteRelay::Upload upload{.awaits_continue = body_->awaits_continue(),
                            .is_read = only_reads && body_->exhausted(),
-                           .read = [this](MutableBytes into) { return body_->read(into); }};
+                           .read = [this](MutableBytes into) { return body_->read(into); },
+                           .interrupt = [this] { body_->interrupt(); }};
   if (!head_.chunked()) upload.length_bytes = head_.content_length().value_or(0);
   return upload;
 }

@@ -65,10 +65,4 @@ class Forwarding {
   bool was_forwarded_ = false;
 };
 
-/// Whether the operation is about this site's own configuration or changes, and so is never forwarded. Those on an
-/// object are forwarded even if a replica would accept them, because the writer has the upload and reports the restore.
-inline bool stays_at_site(const Operation& operation) {
-  return operation.rules.is_local && operation.scope == Scope::bucket;
-}
-
 }  // namespace firn::gateway

@@ -83,6 +83,11 @@ class PlainTransport final : public Transport {
     socket_.shutdown(Socket::shutdown_send, ignored);
   }
 
+  void cancel_read() override {
+    error_code ignored;
+    socket_.cancel(ignored);
+  }
+
   void cut() override {
     error_code ignored;
     socket_.close(ignored);

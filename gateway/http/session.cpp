@@ -273,7 +273,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
       auto bucket = co_await request_.store->find_bucket(request_.bucket, &token);
       known = &access_.buckets().note(request_.bucket, std::move(bucket), token);
     }
-    if (forwarding_.concerns(known) && !stays_at_site(unverified)) {
+    if (forwarding_.concerns(known)) {
       auto forwarded = co_await forwarding_.forward(known, &unverified);
       if (!forwarded || *forwarded) co_return forwarded ? **std::move(forwarded) : failure_reply(forwarded.error());
     }

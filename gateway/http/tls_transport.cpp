@@ -145,6 +145,11 @@ class TlsTransport final : public Transport {
     wire_.socket.shutdown(Socket::shutdown_send, ignored);
   }
 
+  void cancel_read() override {
+    error_code ignored;
+    wire_.socket.cancel(ignored);
+  }
+
   void cut() override {
     if (ready_ && !failed_ && wire_.socket.is_open()) SSL_shutdown(ssl_);
     error_code ignored;

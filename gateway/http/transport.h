@@ -50,6 +50,8 @@ class Transport {
   virtual boost::asio::awaitable<bool> wait_to_write() = 0;
   /// Shuts down the sending side. Reading continues.
   virtual void end_sending() = 0;
+  /// Makes a `read` that waits return as if the peer had stopped sending. Writing continues.
+  virtual void cancel_read() {}
   /// Ends everything at once; operations under way fail.
   virtual void cut() = 0;
   /// "127.0.0.1:40112", for the access log.

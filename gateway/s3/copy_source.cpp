@@ -26,6 +26,11 @@ Error malformed_source(std::string_view header) {
                           "x-amz-copy-source", header);
 }
 
+Error different_writers() {
+  return client_error(Errc::invalid_request,
+                      "Different sites write the source and the target. Download the object and upload it.");
+}
+
 Task<> look_up(objects::Store& store, const SourceName& source) {
   CO_TRY_LET(const auto bucket, co_await store.find_bucket(source.bucket));
   CO_TRY(co_await store.find_version(bucket.id, source.key, source.version, false));
@@ -83,8 +88,15 @@ Task<> check_source_is_current(const Request& request) {
     CO_TRY_LET(const bool forwards, co_await request.relay->forwards(client));
     if (!forwards) co_return Unit{};
   }
-  co_return client_error(Errc::invalid_request,
-                         "Different sites write the source and the target. Download the object and upload it.");
+  co_return different_writers();
+}
+
+Task<> check_source_is_elsewhere(const Request& request) {
+  const auto source = parse_copy_source(request.header("x-amz-copy-source"));
+  if (!source) co_return Unit{};
+  const KnownBucket* const bucket = co_await request.access->buckets().load(source->bucket);
+  if (bucket->found && bucket->found->access == metadata::BucketAccess::writable) co_return different_writers();
+  co_return Unit{};
 }
 
 Result<SourceName> copy_source_of(const Request& request) {

@@ -31,6 +31,9 @@ Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus = Pl
 boost::asio::awaitable<void> load_source_bucket(const Request& request);
 /// Where requests are forwarded, a copy must not read a replica: a move would copy old bytes and delete the new ones.
 Task<> check_source_is_current(const Request& request);
+/// Before a copy is forwarded: the other site cannot read a bucket that this one writes, and may have its own of that
+/// name.
+Task<> check_source_is_elsewhere(const Request& request);
 
 /// The request's copy source. `run_operation` checks its expected owner and the right to read it.
 Result<SourceName> copy_source_of(const Request& request);

@@ -99,6 +99,26 @@ def test_only_the_writer_asks_for_a_body(sites, bucket):
             assert connection.recv(1000).split()[1] == status
 
 
+def test_a_rejection_does_not_wait_for_the_rest_of_the_body(sites, bucket):
+    """The timeout is below those of the link and of a silent client."""
+    wire = sites.west.server.wire(timeout=20)
+    with wire.socket() as connection:
+        head = f"PUT /{bucket}/key HTTP/1.1\r\nHost: {wire.host}\r\nContent-Length: 99\r\n\r\n"
+        connection.sendall(head.encode() + b"some")
+        assert connection.recv(1000).split()[1] == b"403"
+    assert {wire.put(f"/{bucket}/key", bytes(8 * MIB), sign=False).code for _ in range(10)} == {"AccessDenied"}
+
+
+def test_a_sites_own_settings_wait_for_a_new_bucket(sites, bucket):
+    wire, query = sites.west.server.wire(), {"notification": None}
+    assert wire.get(f"/{bucket}", query=query).status in (200, 503)
+    assert wire.get("/missing", query=query).code == "NoSuchBucket"
+    sites.east.settle(bucket=bucket)
+    requests = sites.west.server.metrics().get(name := f'firn_site_forwarded_requests_total{{bucket="{bucket}"}}')
+    assert wire.get(f"/{bucket}", query=query).status == 200
+    assert sites.west.server.metrics().get(name) == requests
+
+
 @pytest.mark.parametrize(("mode", "is_local"), [("plain", True), ("s3", True), ("c", False)])
 def test_replicated_bytes_do_not_cross_the_link(sites, bucket, rng, mode, is_local):
     body = rng.randbytes(3 * MIB)

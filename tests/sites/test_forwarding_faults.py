@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from harness.catalog import Rest, failure
 from harness.certificates import Authority
 from harness.cluster_trial import build_checker
 from harness.conditional_clients import Clients
@@ -91,10 +92,31 @@ def test_a_bucket_that_is_not_replicated_stays_at_its_site(tmp_path):
         for name in ("east", "west"):
             east.firn.text("site", "set", name, "--forward", "on")
         assert west.s3.get_object(Bucket="private", Key="key")["Body"].read() == b"value"
+        assert error_code(west.s3.copy_object, Bucket="lake", Key="key", CopySource="private/key") == "InvalidRequest"
         east.firn.text("site", "switchover", "west")
         east.s3.head_bucket(Bucket="lake")
         assert error_code(east.s3.get_object, Bucket="private", Key="key") == "NoSuchBucket"
         assert error_code(east.s3.copy_object, Bucket="lake", Key="key", CopySource="private/key") == "NoSuchBucket"
+
+
+def test_writes_succeed_at_once_after_a_restart_of_the_writer(start_sites):
+    sites = start_sites(flags=["--io-threads", "1"])
+    wire = sites.west.server.wire()
+    assert wire.put("/lake/key", b"first").status == 200
+    assert sites.east.server.stop() == 0
+    sites.east.server.start()
+    assert wire.put("/lake/key", b"second").status == 200
+
+
+def test_a_site_that_leaves_its_set_attracts_no_client(start_sites):
+    sites = start_sites()
+    east, west = sites.east, sites.west
+    east.firn.text("site", "remove", "west")
+    eventually(lambda: west.status()["removed"])
+    assert "removed" in west.server.wire().get("/lake/key").text("Message")
+    west.firn.text("site", "remove", "west")
+    for path in ("/firn/health/writer", "/firn/health/writer?bucket=lake"):
+        assert [site.server.health(path) for site in (east, west)] == [200, 503]
 
 
 def test_a_silent_link_ends_in_an_error(start_sites):
@@ -112,14 +134,29 @@ def test_a_write_whose_response_is_lost_is_not_sent_again(start_sites):
     east, wire = sites.east, sites.west.server.wire()
     east.s3.put_bucket_versioning(Bucket="lake", VersioningConfiguration={"Status": "Enabled"})
     assert wire.head("/lake/key").status == 200  # libcurl repeats only on a connection that it has used before.
-    east.link.change(rtt_ms=4000)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        deletion = pool.submit(wire.delete, "/lake/key")
-        eventually(lambda: error_code(east.s3.head_object, Bucket="lake", Key="key") == "404")
-        east.link.change(rtt_ms=0)
-        east.link.close_connections()
-        assert deletion.result().code == "SiteUnreachable"
-    assert len(east.s3.list_object_versions(Bucket="lake")["DeleteMarkers"]) == 1
+
+    def lose_response(send, has_run):
+        east.link.change(rtt_ms=3000)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            sent = pool.submit(send)
+            eventually(has_run)
+            east.link.change(rtt_ms=0)
+            east.link.close_connections()
+            return sent.result()
+
+    def markers():
+        return east.s3.list_object_versions(Bucket="lake").get("DeleteMarkers", [])
+
+    assert lose_response(lambda: wire.delete("/lake/key"), markers).code == "SiteUnreachable"
+    assert len(markers()) == 1
+
+    here, there = Rest(sites.west.server, "lake"), Rest(east.server, "lake")
+    here.ok("GET", "namespaces")
+    response = lose_response(
+        lambda: here.send("POST", "namespaces", {"namespace": ["db"]}),
+        lambda: there.ok("GET", "namespaces")["namespaces"],
+    )
+    assert failure(response) == (500, "CommitStateUnknownException")
 
 
 def test_a_replica_without_the_bytes_gets_them_from_the_writer(start_sites, make_tier, rng):  # noqa: F811

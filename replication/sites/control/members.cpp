@@ -192,7 +192,7 @@ Task<ChangedSite> change_member(const Services& services, std::string name, Site
   CO_TRY(check_member(changed.site));
   if (changes.buckets && !changed.site.all_buckets)
     CO_TRY(co_await check_bucket_list(services, membership, changed.site));
-  if (changes.forwards == true) CO_TRY(co_await check_sites_can_forward(services, membership));
+  if (changes.forwards == true) CO_TRY(co_await check_sites_can_forward(services, membership, changed.site.id));
   const std::function<Result<>(SiteSet&)> change = [&](SiteSet& set) -> Result<> {
     TRY_LET(Member* const member, find_member(set, name));
     // A site that was added with http:// must not prevent unrelated changes.

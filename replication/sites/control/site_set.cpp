@@ -131,9 +131,11 @@ void set_removed(Member& member, bool removed) {
   member.removed = removed;
   member.revision = (member.revision / kRemovalStep + 1) * kRemovalStep;
   member.list_revision = member.revision;
-  member.forwards = false;
-  member.forwards_revision = member.revision;
-  if (!removed) return;
+  if (!removed) {
+    member.forwards = false;
+    member.forwards_revision = member.revision;
+    return;
+  }
   member.ca_pem.clear();
   member.buckets.clear();
 }

@@ -48,9 +48,8 @@ Task<Placement> find_placement(metadata::Client& client, const Membership& membe
                       .is_written = is_writer(*bound)};
 }
 
-bool is_forwarding(const std::optional<Membership>& membership) {
-  return membership && membership->own().forwards && !membership->own().removed;
-}
+/// Also at a removed site, whose clients would otherwise begin to read old data.
+bool is_forwarding(const std::optional<Membership>& membership) { return membership && membership->own().forwards; }
 
 Error writer_changes() {
   return client_error(Errc::replica_not_ready, "The bucket is moving to another site. Try again.");
@@ -65,13 +64,12 @@ class Relay final : public gateway::SiteRelay {
   }
 
   Task<bool> writes(std::string bucket) override {
-    if (bucket.empty()) {
-      CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(services_.metadata));
-      co_return !membership || membership->set.home.site == membership->self;
-    }
-    metadata::ReadToken token;
-    const auto found = co_await services_.metadata.begin_request(bucket, token);
-    co_return found && found->access == metadata::BucketAccess::writable;
+    CO_TRY_LET(const std::optional<Membership> membership, co_await read_membership(services_.metadata));
+    // A detached or new site is a store of its own, to which a load balancer must not send half of the writes.
+    if (!membership || membership->own().removed) co_return false;
+    CO_TRY_LET(const Placement placement, co_await find_placement(services_.metadata, *membership, bucket));
+    if (placement.is_bound) co_return placement.is_written;
+    co_return membership->set.home.site == membership->self && (bucket.empty() || placement.bucket);
   }
 
   Task<bool> forwards(metadata::Client& client) override {

@@ -24,6 +24,8 @@ constexpr std::string_view kRelayedHeader = "x-firn-relayed";
 /// The receiver accepts 32 KiB of headers, and a proxy before it adds some.
 constexpr std::size_t kRelayedHeaderBytesMax = 30 << 10;
 constexpr std::size_t kUploadPieceBytes = 256 << 10;
+/// A proxy before the writer returns one if it loses the response.
+constexpr unsigned kFirstServerError = 500;
 
 /// The client's body, one piece at a time.
 class ClientBody final : public outbound::BodyProducer {
@@ -35,10 +37,15 @@ class ClientBody final : public outbound::BodyProducer {
 
   Task<std::span<const ByteView>> next() override {
     const auto count = co_await upload_.read(buffer_);
-    if (!count) co_return failure_.emplace(count.error());
+    if (!count && !is_interrupted_) failure_ = count.error();
+    if (!count) co_return count.error();
     sent_bytes_.add(*count);
     piece_ = ByteView(buffer_).first(*count);
     co_return std::span<const ByteView>(&piece_, piece_.empty() ? 0 : 1);
+  }
+  void interrupt() override {
+    is_interrupted_ = true;
+    upload_.interrupt();
   }
   /// Set if the client, and not the link, has failed.
   const std::optional<Error>& failure() const { return failure_; }
@@ -49,22 +56,25 @@ class ClientBody final : public outbound::BodyProducer {
   std::vector<std::byte> buffer_;
   ByteView piece_;
   std::optional<Error> failure_;
+  bool is_interrupted_ = false;
 };
 
 }  // namespace
 
 /// The client is not authenticated, so only the log names addresses.
-Error RelayCall::unreachable(std::string_view reason) const {
-  Error failure = client_error(Errc::site_unreachable,
-                               fmt::format("Site {}, which decides this request, is unreachable or does not accept "
-                                           "forwarded requests. A write may have taken effect.",
-                                           parts_.writer.name));
+Error RelayCall::unreachable(std::string_view reason, bool may_have_run) const {
+  const bool is_unknown = may_have_run && !is_read_;
+  const std::string_view problem = is_unknown ? "did not respond, so the change may have taken effect"
+                                              : "is unreachable, or does not accept forwarded requests";
+  Error failure = client_error(is_unknown ? Errc::ambiguous : Errc::site_unreachable,
+                               fmt::format("Site {}, which decides this request, {}.", parts_.writer.name, problem));
   failure.detail = reason;
   return failure;
 }
 
 Task<RelayedResponse> RelayCall::send(RelayedRequest request, SiteRelay::Upload upload) {
   download_.reset();
+  is_read_ = upload.is_read;
   request.server_url = parts_.server_url;
   request.blocked_keys = parts_.blocked_keys;
   const std::string relayed = format_head(request);
@@ -72,7 +82,7 @@ Task<RelayedResponse> RelayCall::send(RelayedRequest request, SiteRelay::Upload 
     co_return client_error(Errc::request_header_too_large, "The headers are too large to forward to another site.");
   }
   const auto key = shared_key(parts_.membership, parts_.writer);
-  if (!key) co_return unreachable(key.error().message);
+  if (!key) co_return unreachable(key.error().message, false);
   const std::string head = format_request_head(parts_.membership, parts_.writer, false);
   const std::string signature = sign_request(*key, head, kRelayCall, relayed);
   outbound::Request outer{.method = "POST",
@@ -86,24 +96,25 @@ Task<RelayedResponse> RelayCall::send(RelayedRequest request, SiteRelay::Upload 
   parts_.counters.requests.add();
   ClientBody body(upload, parts_.counters.sent_bytes);
   auto download = co_await parts_.link->client().exchange(std::move(outer), upload.length_bytes, body);
-  if (!download) co_return body.failure().value_or(unreachable(download.error().detail));
+  if (!download)
+    co_return body.failure().value_or(unreachable(download.error().detail, download.code() == Errc::ambiguous));
   download_ = *std::move(download);
 
   const outbound::Response& received = download_->head();
   const std::string_view text = received.header(kHeadHeader);
   auto response = parse_head<RelayedResponse>(text);
   if (!response || !equal_in_constant_time(received.header(kSignatureHeader), sign_response(*key, text, signature))) {
-    co_return unreachable(
-        fmt::format("{} responds with HTTP {} and no valid signature; check its release, and "
-                    "firn site status",
-                    parts_.writer.url, received.status));
+    co_return unreachable(fmt::format("{} responds with HTTP {} and no valid signature; check its release, and "
+                                      "firn site status",
+                                      parts_.writer.url, received.status),
+                          received.status >= kFirstServerError);
   }
   co_return *std::move(response);
 }
 
 Task<std::size_t> RelayCall::read(MutableBytes into) {
   const auto count = co_await download_->read(into);
-  if (!count) co_return unreachable(count.error().detail);
+  if (!count) co_return unreachable(count.error().detail, true);
   parts_.counters.received_bytes.add(*count);
   co_return *count;
 }

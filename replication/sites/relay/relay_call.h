@@ -38,9 +38,11 @@ class RelayCall final : public gateway::SiteRelay::Writer {
   Task<std::size_t> read(MutableBytes into) override;
 
  private:
-  Error unreachable(std::string_view reason) const;
+  /// `may_have_run`: the writer may have received the whole request.
+  Error unreachable(std::string_view reason, bool may_have_run) const;
 
   Parts parts_;
+  bool is_read_ = false;
   std::unique_ptr<outbound::Download> download_;  ///< After `parts_`, whose link it uses.
 };
 

@@ -69,7 +69,7 @@ Result<> check_routes(const SiteSet& set) {
   return {};
 }
 
-Task<> check_sites_can_forward(const Services& services, const Membership& membership) {
+Task<> check_sites_can_forward(const Services& services, const Membership& membership, const Uuid& site) {
   CO_TRY_LET(const std::uint32_t level, co_await services.metadata.read(metadata::GetFeatureLevel{}));
   CO_TRY(check_relay_level(membership.own(), level));
   const ReadRelayState query{};
@@ -80,6 +80,7 @@ Task<> check_sites_can_forward(const Services& services, const Membership& membe
       co_return client_error(Errc::site_conflict,
                              fmt::format("Site {} runs a release without forwarding. Upgrade it first.", peer.name));
     }
+    if (state.code() == Errc::site_unreachable && peer.id != site) continue;
     if (!state) co_return state.error();
     CO_TRY(check_relay_level(peer, state->feature_level));
   }
@@ -89,6 +90,7 @@ Task<> check_sites_can_forward(const Services& services, const Membership& membe
 Task<std::string> await_setting(const Services& services, const Membership& membership, const Member& site) {
   const auto deadline = std::chrono::steady_clock::now() + kSettingWaitMax;
   const ReadRelayState query{.site = site.id};
+  std::string warning;
   for (const Member& peer : membership.peers()) {
     // Only the site itself acts on `off`. It must not wait for the others, which may be the reason for the command.
     if (!peer.all_buckets || (!site.forwards && peer.id != site.id)) continue;
@@ -96,12 +98,14 @@ Task<std::string> await_setting(const Services& services, const Membership& memb
       const auto state = co_await services.peers.call(peer, query);
       if (state && state->forwards_revision >= site.forwards_revision) break;
       if (!state || std::chrono::steady_clock::now() >= deadline) {
-        co_return fmt::format("Site {} has not received the setting yet. Repeat the command there.", peer.name);
+        warning =
+            fmt::format("Site {} does not have the setting yet. It receives it when it reaches this site.", peer.name);
+        break;
       }
       co_await async_sleep(kSettingPoll);
     }
   }
-  co_return std::string();
+  co_return warning;
 }
 
 void serve_relay(Calls& calls, const Services& services) { calls.serve<ReadRelayState>(services, serve_relay_state); }

@@ -82,7 +82,10 @@ std::string describe_site(const object& site) {
   const std::uint64_t rate = number_in(site, "bytes_per_second");
   std::string text = fmt::format("Site {} at {} takes {}{}.\n", text_at(site, "name"), text_at(site, "url"), buckets,
                                  rate == 0 ? "" : fmt::format(", at up to {}/s", format_bytes(rate)));
-  if (flag_in(site, "forward")) text += "It forwards requests for its replicas to their writers.\n";
+  if (flag_in(site, "forward"))
+    text +=
+        "It forwards requests for its replicas to their writers. For those, its root key works only if the writer has "
+        "the same.\n";
   for (const auto& warning : array_at(site, "warnings")) text += "Warning: " + printable(warning.as_string()) + "\n";
   return text;
 }
@@ -141,8 +144,10 @@ Result<object> request_site_remove(const Arguments& arguments, const Environment
 
 Report render_site_remove(const object& result, const Arguments&) {
   if (flag_in(result, "detached")) {
-    return {fmt::format("Detached {}: now writable, and no longer replicated.\n",
-                        format_count(number_in(result, "buckets"), "bucket"))};
+    return {
+        fmt::format("Detached {}: now writable, and no longer replicated. Take this site out of any load balancer that "
+                    "it shares with the others.\n",
+                    format_count(number_in(result, "buckets"), "bucket"))};
   }
   return {
       fmt::format("Removed site {0}. It keeps its replicas, read-only. To make them writable, run there: "

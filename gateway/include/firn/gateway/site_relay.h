@@ -60,6 +60,7 @@ class SiteRelay {
     bool awaits_continue = false;               ///< `read` is called only once the writer asks for the body.
     bool is_read = false;                       ///< The request changes nothing, so the writer may receive it twice.
     ReadBody read;
+    std::function<void()> interrupt;  ///< Makes a `read` that waits fail, when the writer has responded or is gone.
   };
 
   /// The site that decides a request, and a connection to it.
@@ -67,7 +68,7 @@ class SiteRelay {
    public:
     virtual ~Writer() = default;
     /// Returns when the response's head has arrived, and abandons an earlier response. An error of `upload.read` is
-    /// returned unchanged. After Errc::site_unreachable the request may have taken effect.
+    /// returned unchanged. After Errc::ambiguous a write may have taken effect, and after site_unreachable it has not.
     virtual Task<RelayedResponse> send(RelayedRequest request, Upload upload) = 0;
     /// Fills `into` with the response's body, unless that ends first.
     virtual Task<std::size_t> read(MutableBytes into) = 0;
@@ -83,7 +84,7 @@ class SiteRelay {
 
   virtual ~SiteRelay() = default;
 
-  /// For the probe. False for a bucket that does not exist.
+  /// For the probe. False for a bucket that does not exist, and at a site that is in no set.
   virtual Task<bool> writes(std::string bucket) = 0;
   /// Whether forwarding is on for this site.
   virtual Task<bool> forwards(metadata::Client& metadata) = 0;

@@ -89,6 +89,8 @@ class BodyProducer {
   virtual ~BodyProducer() = default;
   /// The next pieces, valid until the next call. None at the end.
   virtual Task<std::span<const ByteView>> next() = 0;
+  /// `exchange` needs no more of the body, so a `next` that waits may fail now.
+  virtual void interrupt() {}
 };
 
 /// A response whose body is still arriving. The transfer pauses while nobody reads. Destroying it aborts the transfer.
@@ -129,7 +131,8 @@ class Client {
   Task<std::unique_ptr<Download>> download(Request request);
   /// A download with a streamed request body, which is chunked if it has no length. `body` is read only when the server
   /// is ready for it, so the request may have an Expect header. The response may begin before the body has ended.
-  /// The request reuses a connection even if it is not idempotent, and then fails rather than being sent twice.
+  /// The request reuses a connection even if it is not idempotent, and then fails rather than being sent twice:
+  /// with Errc::ambiguous if the server may have received it.
   Task<std::unique_ptr<Download>> exchange(Request request, std::optional<std::uint64_t> length_bytes,
                                            BodyProducer& body);
 
