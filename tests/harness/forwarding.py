@@ -13,15 +13,15 @@ from harness.sites import Site
 PAGE = REPOSITORY / "docs" / "operations" / "site-load-balancing.md"
 
 
-def balancer_configuration(port, servers, forwards):
+def balancer_configuration(port, addresses, forwards):
     """The manual's HAProxy configuration with TLS, and with the backends that follow the writer or use both sites."""
     follow, frontend_line, both = re.findall(r"```haproxy\n(.*?)```", PAGE.read_text(), re.DOTALL)
     text = proxies.haproxy_with_tls(port, []).partition("backend firn\n    balance")[0]
     if forwards:
         text = text.replace("    default_backend", frontend_line + "    default_backend")
     text += both if forwards else follow
-    for name, server in zip(("east", "west"), servers, strict=True):
-        text = text.replace(f"{name}.example.com:9000", server.address)
+    for name, address in zip(("east", "west"), addresses, strict=True):
+        text = text.replace(f"{name}.example.com:9000", address)
     return text
 
 
@@ -75,15 +75,16 @@ class ForwardingSites:
     def restore_links(self):
         self.change_links(accepts=True, up_back=True)
 
-    def balancer(self, forwards=True):
-        """Starts HAProxy. Returns an object with its address, and the `client` and `wire` of a server."""
+    def balancer(self, forwards=True, is_far=False):
+        """Starts HAProxy. Returns an object with its address, and the `client` and `wire` of a server.
+        With `is_far`, it reaches the sites through their links."""
         folder = self.root / "balancer"
         front = FirnServer(folder, credentials=(ACCESS_KEY, SECRET_KEY), scheme="https", ca_file=self.authority.file)
         certificate, key = self.authority.issue(f"proxy-{front.port}")
         (folder / "proxy.pem").write_text(certificate.read_text() + key.read_text())
         (folder / "ca.crt").write_text(self.authority.file.read_text())
-        servers = [self.east.server, self.west.server]
-        (folder / "haproxy.cfg").write_text(balancer_configuration(front.port, servers, forwards))
+        addresses = [f"127.0.0.1:{(site.link if is_far else site.server).port}" for site in (self.east, self.west)]
+        (folder / "haproxy.cfg").write_text(balancer_configuration(front.port, addresses, forwards))
         command, _ = proxies.command_and_files("haproxy", folder)
         self.stack.enter_context(proxies.running("haproxy", command, folder, front))
         return front

@@ -169,11 +169,11 @@ def test_the_writer_judges_and_audits_the_clients_own_address(sites, bucket):
 def test_the_writer_runs_only_signed_requests_of_a_forwarding_site(sites, bucket):
     client, wire = SiteClient(sites.west, sites.east), sites.east.server.wire()
     head = f"PUT {wire.presigned('PUT', f'/{bucket}/key')} HTTP/1.1\r\nHost: {wire.host}\r\nContent-Length: 0\r\n\r\n"
-    relayed = base64.b64encode(encode(head.encode(), b"0123456789ABCDEF", b"192.0.2.7"))
 
-    def status(signed=relayed, **changed):
+    def status(signed=None, **changed):
         """The status for the client, or None if the response is unsigned."""
-        headers = client.headers("relay", signed, **changed) | {"x-firn-relayed": relayed.decode()}
+        relayed = base64.b64encode(encode(head.encode(), unique("id").encode(), b"192.0.2.7"))
+        headers = client.headers("relay", signed or relayed, **changed) | {"x-firn-relayed": relayed.decode()}
         sealed = wire.post("/firn/site/v1/relay/request", headers=headers, sign=False).headers.get("x-firn-site")
         return sealed and decode(base64.b64decode(sealed))[1][0]
 

@@ -47,12 +47,12 @@ def switch_over(sites, times):
 
 
 def test_a_load_balancer_follows_the_writer(start_sites):
-    sites = start_sites(forwards=False)
+    sites = start_sites(forwards=False, rtt_ms=80)
     assert error_code(sites.west.s3.put_object, Bucket="lake", Key="key") == "AccessDenied"
-    wire = sites.balancer(forwards=False).wire()
+    wire = sites.balancer(forwards=False, is_far=True).wire()
 
     def all_succeed():
-        return all(wire.put("/lake/key", b"new").status == 200 for _ in range(10))
+        return all(wire.put("/lake/key", b"new").status == 200 for _ in range(4))
 
     for old, new in ((sites.east, sites.west), (sites.west, sites.east)):
         eventually(all_succeed)

@@ -140,7 +140,8 @@ def test_the_setting_has_its_own_right(server, lake):
     Firn(server).text("grant", "admin", bucket, "--user", owner.name)
     assert owner.wire().put(path, query={"delta": "off"}).status == 403
     assert Firn(server).json("bucket", "show", bucket)["delta"] == "protect"
-    allowed = make_user(server, allow("firn:SetDeltaProtection", f"arn:aws:s3:::{bucket}")).wire()
+    statement = allow("firn:SetDeltaProtection", f"arn:aws:s3:::{bucket}")
+    allowed = make_user(server, {"Version": "2012-10-17", "Id": "firn:resources", "Statement": [statement]}).wire()
     assert [allowed.put(path, query={"delta": mode}).status for mode in ("on", "off")] == [400, 200]
     assert Firn(server).json("bucket", "show", bucket)["delta"] == "off"
 
