@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <tuple>
 #include <unordered_set>
@@ -207,6 +208,8 @@ Task<> ManifestEditor::write_list(const TableMetadata& table, const Manifests& l
     std::vector<ManifestFile> list;
     for (const auto& manifest : later) list.push_back(manifest->file);
     list.insert(list.end(), list_.begin(), list_.end());
+    // As engines list them. In another order, DuckDB cannot read a table of format 1 that has dropped a time transform.
+    std::ranges::stable_sort(list, std::greater(), &ManifestFile::partition_spec_id);
     narrow_partition_bounds(table, list);
     return write_manifest_list(list, {.format_version = table.format_version(),
                                       .snapshot_id = change.snapshot_id,
