@@ -222,6 +222,7 @@ constexpr Route kRoutes[]{
     {"POST", "tables/expire", "firn:ExpireTableSnapshots", respond<request_table_job>, On::table, kAccepted},
     {"POST", "tables/orphans", "firn:RemoveTableOrphans", respond<request_table_job>, On::table, kAccepted},
     {"POST", "tables/tier", "firn:TierTable", respond<request_table_job>, On::table, kAccepted},
+    {"POST", "tables/retain", "firn:RetainTableRows", respond<request_table_job>, On::table, kAccepted},
     {"POST", "tables/empty-trash", "firn:EmptyTableTrash", respond<request_table_job>, On::table, kAccepted},
     {"POST", "tables/restore-trash", "firn:RestoreTableTrash", respond<request_table_job>, On::table, kAccepted},
     {"POST", "tables/undo-expiry", "firn:UndoTableExpiry", respond<request_table_job>, On::table, kAccepted},

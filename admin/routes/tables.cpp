@@ -100,9 +100,16 @@ JsonTask get_table_policy(const RouteRequest& request, TableCommands& tables) {
 }
 
 JsonTask set_table_policy(const RouteRequest& request, TableCommands& tables) {
-  return tables.policy(request.http.parameter("target"), parameters_except(request, "target"),
-                       std::bind_front(may_delete_below, request.http.access, "s3:DeleteObject"),
-                       std::bind_front(may_delete_below, request.http.access, "s3:DeleteObjectVersion"));
+  const TableCommands::Settings changes = parameters_except(request, "target");
+  if (TableCommands::sets_row_retention(changes)) {
+    // The right to set a policy alone must not remove rows.
+    CO_TRY_LET(const auto target, iceberg::parse_target(request.http.parameter("target")));
+    CO_TRY(co_await check_whole(*request.http.access, policy::kCommitTable, target));
+    CO_TRY(co_await check_whole(*request.http.access, policy::kWriteTableData, target));
+  }
+  co_return co_await tables.policy(request.http.parameter("target"), changes,
+                                   std::bind_front(may_delete_below, request.http.access, "s3:DeleteObject"),
+                                   std::bind_front(may_delete_below, request.http.access, "s3:DeleteObjectVersion"));
 }
 
 /// The last segment of the path names the job.

@@ -157,6 +157,9 @@ Task<json::array> Rebaser::rebase(const StaleCommit& stale, const json::array& u
     CO_TRY_LET(const ManifestList added, co_await run_blocking(runtime_, compare));
     ManifestList list;
     for (const ManifestFile& manifest : added) {
+      if (stale.missed_retention && manifest.content != ManifestContent::data) {
+        co_return not_rebased("it adds deletes, and row retention has removed rows");
+      }
       CO_TRY_LET(ManifestFile copy, co_await copy_manifest(manifest, *snapshot));
       list.push_back(std::move(copy));
     }

@@ -71,19 +71,19 @@ std::optional<std::int64_t> read_updates(const json::array& updates, int format_
   return last && last == branch_head && stale.added.size() <= kStaleSnapshotsMax ? base : std::nullopt;
 }
 
-/// Whether compactions of another branch, and nothing else, have taken the sequence number of `snapshot`.
+/// Whether Firn's jobs on another branch, and nothing else, have taken the sequence number of `snapshot`.
 bool lost_sequence_number(const TableMetadata& table, const json::object& snapshot) {
   const auto stated = optional_number(snapshot, "sequence-number");
   bool taken = false;
   for (const HistoryItem& each : table.history().snapshots) {
     if (!stated || optional_number(each.as_object(), "sequence-number").value_or(0) < *stated) continue;
-    if (!is_own_compaction(each.as_object())) return false;
+    if (!is_own_compaction(each.as_object()) && !is_own_retention(each.as_object())) return false;
     taken = true;
   }
   return taken;
 }
 
-/// Sets the head and the base, if only compactions are between them.
+/// Sets the head and the base, if only compactions and row retention are between them.
 bool follow_compactions(const TableMetadata& table, std::int64_t base, StaleCommit& stale) {
   const json::object& ref = child(child(table.json(), "refs"), stale.branch);
   if (optional_text(ref, "type") != "branch") return false;
@@ -96,7 +96,9 @@ bool follow_compactions(const TableMetadata& table, std::int64_t base, StaleComm
       stale.head = &snapshot;
       return lost_sequence_number(table, *stale.added.front());
     }
-    if (!is_own_compaction(snapshot)) return false;
+    const bool is_retention = is_own_retention(snapshot);
+    if (!is_own_compaction(snapshot) && !is_retention) return false;
+    stale.missed_retention |= is_retention;
     if (!stale.head) stale.head = &snapshot;
     stale.missed_deletes |= child(snapshot, "summary").contains("added-delete-files");
   }

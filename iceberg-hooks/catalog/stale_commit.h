@@ -12,8 +12,8 @@
 
 namespace firn::iceberg {
 
-/// A commit that adds snapshots to a branch, and has missed only Firn's compactions. Or one that replaces the table,
-/// and so has neither a base nor a head. All pointers are into the table and the request.
+/// A commit that adds snapshots to a branch, and has missed only Firn's compactions and row retention. Or one that
+/// replaces the table, and so has neither a base nor a head. All pointers are into the table and the request.
 struct StaleCommit {
   std::string branch;
   const boost::json::object* base = nullptr;  ///< The snapshot that the writer asserts.
@@ -21,6 +21,7 @@ struct StaleCommit {
   std::vector<const boost::json::object*> added;  ///< Each is the parent of the next.
   boost::json::array requirements;                ///< The request's, with `head` in place of `base`. They hold.
   bool missed_deletes = false;                    ///< One of the compactions has added delete files.
+  bool missed_retention = false;                  ///< Rows were removed, so the commit may add only data files.
 };
 
 /// Decides from the JSON alone. Nothing if `commit` is malformed, conflicts in another way, or has an update that a

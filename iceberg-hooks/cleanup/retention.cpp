@@ -83,7 +83,7 @@ std::int64_t shortest_age_ms(const TableMetadata& table, const Limits& limits) {
   return shortest;
 }
 
-/// Whether a job of Firn committed the snapshot. No such commit changes a row.
+/// Whether a job of Firn committed the snapshot.
 bool is_by_job(const json::object& snapshot) { return child(snapshot, "summary").contains("firn.job"); }
 
 /// Whether the summary has a property other than Iceberg's counts and the labels that engines add to each commit.
@@ -112,7 +112,8 @@ class Retention {
                         .time = time,
                         .parent = optional_number(snapshot, "parent-snapshot-id"),
                         .summary = &child(snapshot, "summary"),
-                        .is_own = is_by_job(snapshot)};
+                        .is_own = is_by_job(snapshot),
+                        .removes_rows = is_own_retention(snapshot)};
     }
     // Only the log shows when a rollback or a fast-forward replaced the head of main.
     std::optional<UnixMs> next_commit;
@@ -151,7 +152,8 @@ class Retention {
     UnixMs time = 0;
     std::optional<std::int64_t> parent;
     const json::object* summary = nullptr;
-    bool is_own = false;  ///< A job of Firn committed it.
+    bool is_own = false;        ///< A job of Firn committed it.
+    bool removes_rows = false;  ///< That job was row retention.
     bool kept = false, referenced = false, needed_by_writer = false;
     bool beyond_count = false;       ///< Its age alone would keep it.
     std::optional<UnixMs> replaced;  ///< When it last stopped being the head of a branch.
@@ -177,7 +179,9 @@ class Retention {
   }
 
   /// Whether the snapshot neither counts nor replaces its parent.
-  bool belongs_to_parent(const Snapshot& snapshot) const { return snapshot.is_own && !limits_.counts_own_commits; }
+  bool belongs_to_parent(const Snapshot& snapshot) const {
+    return snapshot.is_own && !snapshot.removes_rows && !limits_.counts_own_commits;
+  }
 
   /// Whether entry `i` of the log belongs to the entry before it. A rollback to a compaction does not.
   bool continues_log_entry(std::size_t i) const {

@@ -1,4 +1,4 @@
-# Plans compactions, runs them and commits their outputs.
+# Plans compactions, runs them and commits their outputs. Row retention commits in the same way.
 firn_library(iceberg_compaction
   SOURCES
     activity.cpp
@@ -22,6 +22,8 @@ firn_library(iceberg_compaction
     conversion.cpp
     conversion.h
     describe.cpp
+    expired_files.cpp
+    expired_files.h
     file_names.cpp
     file_names.h
     history.cpp
@@ -58,6 +60,7 @@ firn_library(iceberg_compaction
     planner.h
     row_maps.cpp
     row_maps.h
+    row_retention.cpp
     row_size.cpp
     row_size.h
     share_format.h
@@ -81,6 +84,7 @@ firn_library(iceberg_compaction
     view.h
   HEADERS
     include/firn/iceberg/compaction.h
+    include/firn/iceberg/row_retention.h
     include/firn/iceberg/share_board.h
   DEPS base iceberg_access iceberg_filter iceberg_format iceberg_model iceberg_pins iceberg_stitch iceberg_tasks
        iceberg_worker metadata_client

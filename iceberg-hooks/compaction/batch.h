@@ -51,12 +51,17 @@ struct Output {
   Method method = Method::rewrite;
   Files inputs;
   Files applied_positions, applied_equality;  ///< The deletes whose rows the output does not have.
-  std::vector<Piece> pieces;                  ///< At least one. Only a sort has more.
+  std::vector<Piece> pieces;                  ///< One, or several for a sort. None for row retention.
   RowMaps::Saved deleted;                     ///< For a conversion: the rows that `applied_equality` deletes.
   /// The position deletes on the inputs that the pieces account for. Sorted.
   std::vector<Id> accounted;
 
   bool decodes_rows() const { return method == Method::rewrite || method == Method::sort; }
+};
+
+enum class ChangeKind : std::uint8_t {
+  compaction,  ///< Changes no row.
+  retention,   ///< Removes its outputs' inputs with their rows. The outputs have no pieces.
 };
 
 /// The outputs of one commit. All pointers are into `start`.
@@ -65,6 +70,7 @@ struct Batch {
   IdMap<ManifestEntry> entries;  ///< The entries of the inputs and their deletes.
   std::vector<Output> outputs;
   IdSet converted;  ///< The equality deletes that its conversions replace.
+  ChangeKind kind = ChangeKind::compaction;
 };
 
 inline std::vector<TaskInput> task_inputs(const Files& files, const IdMap<ManifestEntry>& entries) {

@@ -77,7 +77,8 @@ std::vector<std::string> staging_branches(const TableMetadata& table) {
   std::erase_if(names, [&](const std::string& name) {
     const std::string key = std::string(kStagingSummaryPrefix) + name;
     return std::ranges::none_of(table.history().snapshots, [&](const HistoryItem& each) {
-      return is_own_compaction(each.as_object()) && child(each.as_object(), "summary").contains(key);
+      const json::object& snapshot = each.as_object();
+      return (is_own_compaction(snapshot) || is_own_retention(snapshot)) && child(snapshot, "summary").contains(key);
     });
   });
   return names;

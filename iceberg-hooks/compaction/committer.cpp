@@ -87,7 +87,7 @@ Task<> Committer::commit() {
     }
     reloaded = !reloaded && job.clock.steady_now() - started > kFreshRebase;
     if (reloaded) continue;
-    CO_TRY_LET(const auto decision, co_await timing_.decide(view->table(), *draft_.base));
+    CO_TRY_LET(const auto decision, co_await decide(*view));
     if (decision == CommitTiming::Decision::reload) continue;
     if (decision != CommitTiming::Decision::send) {
       context_.cancelled = decision == CommitTiming::Decision::cancel;
@@ -101,6 +101,13 @@ Task<> Committer::commit() {
   count_commit();
   (void)co_await timing_.release();
   co_return Unit{};
+}
+
+Task<CommitTiming::Decision> Committer::decide(const View& view) {
+  CO_TRY_LET(const auto decision, co_await timing_.decide(view.table(), *draft_.base));
+  if (decision != CommitTiming::Decision::send || batch_.kind != ChangeKind::retention) co_return decision;
+  CO_TRY_LET(const bool wanted, co_await context_.options.is_still_wanted());
+  co_return wanted ? decision : CommitTiming::Decision::cancel;
 }
 
 Task<std::shared_ptr<const View>> Committer::harmless_additions() {
@@ -144,7 +151,7 @@ Task<bool> Committer::make_draft(std::shared_ptr<const View> view) {
   if (!view->head() || (had_outputs && batch_.outputs.empty())) co_return false;
   const std::function<Result<SnapshotChange>()> describe = [&]() -> Result<SnapshotChange> {
     SnapshotChange change = describe_change(*view);
-    TRY(check_rows_kept(*view, batch_.outputs, change.removed));
+    TRY(check_rows_kept(*view, batch_.outputs, change.removed, batch_.kind));
     return change;
   };
   CO_TRY_LET(draft_.change, co_await run_charged(context_.job, describe));
@@ -197,7 +204,7 @@ Task<> Committer::rebase(const View& view) {
   std::vector<Output> outputs = std::exchange(batch_.outputs, {});
   for (std::size_t i = 0; i < outputs.size(); ++i) {
     bool keep = positions[i].has_value();
-    if (keep && needs_delete_files(outputs[i], *positions[i])) {
+    if (keep && batch_.kind == ChangeKind::compaction && needs_delete_files(outputs[i], *positions[i])) {
       CO_TRY_LET(keep, co_await carry_deletes(outputs[i], *positions[i], view));
     }
     if (keep) {
@@ -254,7 +261,7 @@ void Committer::note_failed_carry(const Output& output, const std::string& messa
 }
 
 SnapshotChange Committer::describe_change(const View& view) {
-  SnapshotChange change{.snapshot_id = snapshot_id_};
+  SnapshotChange change{.kind = batch_.kind, .snapshot_id = snapshot_id_};
   const std::int64_t start = batch_.start->sequence_number();
   // The data files that go, and with them those that need neither their position deletes nor the converted deletes.
   IdSet replaced, without_positions, without_converted;

@@ -14,7 +14,7 @@
 
 namespace firn::iceberg::compaction {
 
-/// Commits one batch as a `replace` snapshot, which also drops unused delete files and merges manifests. It compares
+/// Commits one batch as a snapshot, which also drops unused delete files and merges manifests. It compares
 /// the files of the batch's start with the current ones, and never relies on the ancestry of snapshots.
 ///
 /// Threads: the job's coroutine.
@@ -50,6 +50,7 @@ class Committer {
   Task<bool> carry_deletes(Output& output, const Files& deletes, const View& view);
   void note_failed_carry(const Output& output, const std::string& message);
   SnapshotChange describe_change(const View& view);
+  Task<CommitTiming::Decision> decide(const View& view);
   /// False if the catalog reported a conflict or an unknown outcome.
   Task<bool> send(const View* later);
   bool has_landed(const View& view) const;

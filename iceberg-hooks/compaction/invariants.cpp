@@ -19,7 +19,7 @@ Result<> check_replacement(const View& view, const Output& output) {
 
 }  // namespace
 
-Result<> check_rows_kept(const View& view, std::span<const Output> outputs, const IdSet& removed) {
+Result<> check_rows_kept(const View& view, std::span<const Output> outputs, const IdSet& removed, ChangeKind kind) {
   IdSet inputs;
   for (const Output& output : outputs) {
     const bool replaces = output.method != Method::conversion;
@@ -29,7 +29,7 @@ Result<> check_rows_kept(const View& view, std::span<const Output> outputs, cons
       TRY(FIRN_INVARIANT(input->partition == output.inputs.front()->partition));
       TRY(FIRN_INVARIANT(removed.contains(input->id) == replaces));
     }
-    if (replaces) TRY(check_replacement(view, output));
+    if (replaces && kind == ChangeKind::compaction) TRY(check_replacement(view, output));
   }
   for (const Id& id : removed) {
     if (inputs.contains(id) || view.is_listed_twice(id)) continue;

@@ -54,6 +54,7 @@ std::vector<std::string> moved_branches(const TableMetadata& table) {
 
 /// Readers of a stream skip the kinds of snapshot that they were told to, so it takes one that the table's writers use.
 std::string_view operation_of(const TableMetadata& table, const SnapshotChange& change) {
+  if (change.kind == ChangeKind::retention) return "delete";
   if (!change.shows_as_delete) return "replace";
   const auto overwrites = [](const HistoryItem& snapshot) {
     return optional_text(child(snapshot.as_object(), "summary"), "operation") == "overwrite";
@@ -138,7 +139,9 @@ json::array commit_requirements(const View& view) {
 json::array commit_updates(const View& view, const SnapshotChange& change, const Summary& summary, UnixMs now,
                            std::optional<std::size_t> position_depth_max) {
   const TableMetadata& table = view.table();
-  json::object fields{{"operation", operation_of(table, change)}, {"engine-name", "firn"}, {"firn.job", "compact"}};
+  const bool keeps_rows = change.kind == ChangeKind::compaction;
+  json::object fields{{"operation", operation_of(table, change)}, {"engine-name", "firn"}};
+  fields["firn.job"] = keeps_rows ? "compact" : "retain";
   for (const auto& [name, value] : summary) {
     if (value != 0 || name.starts_with("total-")) fields[name] = std::to_string(value);
   }
@@ -148,10 +151,12 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
   }
   const std::vector<std::string> branches = moved_branches(table);
   for (std::size_t i = 1; i < branches.size(); ++i) fields[std::string(kStagingSummaryPrefix) + branches[i]] = "true";
-  fields[kOriginalTimeKey] = std::to_string(now);
+  if (keeps_rows) fields[kOriginalTimeKey] = std::to_string(now);
+  // Time travel to the time before a removal must find the rows.
+  const UnixMs time = keeps_rows ? compaction_time(table, change.is_built_in) : next_snapshot_time(table, now);
   json::object snapshot{{"snapshot-id", change.snapshot_id},
                         {"parent-snapshot-id", number(*view.head(), "snapshot-id")},
-                        {"timestamp-ms", compaction_time(table, change.is_built_in)},
+                        {"timestamp-ms", time},
                         {"manifest-list", change.manifest_list},
                         {"schema-id", number(table.json(), "current-schema-id")}};
   snapshot["summary"] = std::move(fields);
@@ -173,7 +178,7 @@ json::array commit_updates(const View& view, const SnapshotChange& change, const
     move["snapshot-id"] = change.snapshot_id;
     updates.push_back(std::move(move));
   }
-  if (const json::object* statistics = current_statistics(table)) {
+  if (const json::object* statistics = keeps_rows ? current_statistics(table) : nullptr) {
     json::object attach{{"action", "set-statistics"}, {"snapshot-id", change.snapshot_id}};
     json::object& file = attach["statistics"].emplace_object() = *statistics;
     file["snapshot-id"] = change.snapshot_id;

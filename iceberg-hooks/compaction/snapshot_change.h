@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "batch.h"
 #include "firn/base/clock.h"
 #include "view.h"
 
@@ -19,8 +20,9 @@ struct AddedFile {
   std::int64_t sequence_number = 0;   ///< For a data file. A delete file takes the snapshot's.
 };
 
-/// The difference between a view's head and the `replace` snapshot that follows it.
+/// The difference between a view's head and the snapshot that follows it.
 struct SnapshotChange {
+  ChangeKind kind = ChangeKind::compaction;
   std::int64_t snapshot_id = 0;
   IdSet removed;
   std::vector<AddedFile> added;

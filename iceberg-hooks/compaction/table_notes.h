@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "firn/base/clock.h"
 #include "firn/iceberg/table_job.h"
@@ -27,8 +28,9 @@ struct TableNotes {
   std::int64_t row_bytes = 0;  ///< The decoded size of a row at the last measurement, or 0.
 
   /// Without the failures that are to be tried again now.
-  static TableNotes load(const TableJob& job);
-  void save(const TableJob& job);
+  /// A job other than compaction keeps its own notes, under its `name`.
+  static TableNotes load(const TableJob& job, std::string_view name = {});
+  void save(const TableJob& job, std::string_view name = {});
   std::size_t memory_bytes() const;
 };
 

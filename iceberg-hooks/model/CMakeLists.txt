@@ -8,6 +8,7 @@ firn_library(iceberg_model
     hold_property.cpp
     json_shape.cpp
     metadata_file.cpp
+    partition_periods.cpp
     partitioning.cpp
     partitioning.h
     primitive_columns.cpp
@@ -29,6 +30,7 @@ firn_library(iceberg_model
     include/firn/iceberg/hold_property.h
     include/firn/iceberg/json_shape.h
     include/firn/iceberg/metadata_file.h
+    include/firn/iceberg/partition_periods.h
     include/firn/iceberg/primitive_columns.h
     include/firn/iceberg/restore_points.h
     include/firn/iceberg/shared_location.h

@@ -23,13 +23,19 @@ std::vector<const json::object*> ancestors_of(const TableMetadata& table, std::o
   return ancestors;
 }
 
+bool is_own_retention(const json::object& snapshot) {
+  const json::object& summary = child(snapshot, "summary");
+  return optional_text(summary, "operation") == "delete" && optional_text(summary, "firn.job") == "retain";
+}
+
 std::vector<UnixMs> last_writes(const TableMetadata& table) {
   const HistoryList& log = table.history().log;
   const UnixMs updated = number(table.json(), "last-updated-ms");  // A writer's clock may be ahead.
   std::vector<UnixMs> times;
   for (auto entry = log.rbegin(); entry != log.rend() && times.size() < 2; ++entry) {
     const HistoryItem* const snapshot = table.history().find_snapshot(entry->snapshot_id());
-    if (!snapshot || !is_own_compaction(snapshot->as_object())) times.push_back(std::min(entry->time(), updated));
+    if (snapshot && (is_own_compaction(snapshot->as_object()) || is_own_retention(snapshot->as_object()))) continue;
+    times.push_back(std::min(entry->time(), updated));
   }
   return times;
 }

@@ -13,6 +13,8 @@ firn_library(iceberg_scheduler
     commands/list.cpp
     commands/repair_times.cpp
     commands/requests.cpp
+    commands/retain_rows.cpp
+    commands/retain_rows.h
     commands/running_job.h
     commands/show.cpp
     contents/file_statistics.cpp

@@ -64,6 +64,10 @@ void plan_jobs(const SchedulerContext& context, TableSchedule& schedule, const P
   if (!is_on(policy.compaction)) cancel(compaction);
   if (!is_on(policy.orphans)) cancel(orphans);
 
+  JobSchedule& retention = schedule.of(JobId::retain);
+  if (reconfigured || !retention.due_ms) retention.due_ms = now;
+  if (!is_on(policy.retain_rows)) cancel(retention);
+
   JobSchedule& tiering = schedule.of(JobId::tier);
   const bool rules_changed = std::exchange(schedule.rules_revision, bucket.rules_revision) != bucket.rules_revision;
   if (reconfigured || rules_changed) {

@@ -116,6 +116,11 @@ Task<JobReport> run_tiering(const TableJob& job, const JobSettings& settings) {
   co_return co_await tier_table(job, options, *settings.tiering_state);
 }
 
+Task<JobReport> run_retention(const TableJob& job, const JobSettings& settings) {
+  const CompactionOptions commits = compaction_options(job, settings);
+  co_return co_await retain_rows(job, settings.retention, commits);
+}
+
 constexpr auto kKinds = std::to_array<JobKind>({
     {JobId::compact, "compact", run_compaction, &Policy::compaction},
     {JobId::expire, "expire", run_expiry, &Policy::expire, &Policy::expire_older_than, true, false},
@@ -124,6 +129,7 @@ constexpr auto kKinds = std::to_array<JobKind>({
     // A table that was registered from expired metadata can only be pinned after the restore.
     {.id = JobId::restore_trash, .name = "restore-trash", .run = run_restore, .needs_pins = false},
     {JobId::tier, "tier", run_tiering},
+    {JobId::retain, "retain", run_retention, &Policy::retain_rows},
 });
 
 boost::json::object counts_json(const Counts& counts) {

@@ -8,6 +8,7 @@
 
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/compaction.h"
+#include "firn/iceberg/row_retention.h"
 #include "firn/iceberg/table_job.h"
 #include "firn/iceberg/tiering.h"
 #include "firn/iceberg/worker_options.h"
@@ -38,6 +39,7 @@ struct JobSettings {
   std::function<Task<>(Backlog)> note_backlog = {};
   std::function<Task<>(Backlog, std::chrono::milliseconds)> note_batch = {};
   std::shared_ptr<SpaceClaims> space_claims = {};  ///< Required for a compaction.
+  RetentionOptions retention = {};
 };
 
 struct JobKind {

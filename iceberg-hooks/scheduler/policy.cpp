@@ -12,6 +12,7 @@
 #include "firn/config/quantities.h"
 #include "firn/iceberg/cleanup.h"
 #include "firn/iceberg/compaction.h"
+#include "firn/iceberg/row_retention.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/table_metadata.h"
 #include "firn/objects/names.h"
@@ -262,6 +263,18 @@ std::vector<std::string> cluster_columns(const Policy& policy) {
   return names;
 }
 
+std::optional<RowRetention> row_retention(const Policy& policy) {
+  if (!is_on(policy.retain_rows) || !policy.retain_column) return std::nullopt;
+  return RowRetention{std::chrono::seconds(*policy.retain_rows), static_cast<std::int32_t>(*policy.retain_column),
+                      policy.retain_uuid};
+}
+
+void set_row_retention(Policy& policy, const std::optional<RowRetention>& rule) {
+  policy.retain_rows = rule ? Policy::Value(rule->age.count()) : std::nullopt;
+  policy.retain_column = rule ? Policy::Value(rule->column) : std::nullopt;
+  policy.retain_uuid = rule ? rule->table_uuid : "";
+}
+
 Policy overlay(Policy over, const Policy& under) {
   for (const Setting& setting : kSettings) {
     if (!(over.*setting.member)) over.*setting.member = under.*setting.member;
@@ -335,6 +348,11 @@ boost::json::object PolicyLevels::describe() const {
   described[kClusterBy] = {{"value", values.cluster_by}, {"source", source_of(&Policy::cluster_by)}};
   described[kExtraLocation] = {{"value", "off"}, {"source", "default"}};
   if (!table.extra_location.empty()) described[kExtraLocation] = {{"value", table.extra_location}, {"source", "table"}};
+  const std::string_view source = table.retain_rows ? "table" : "default";
+  const std::string age = table.retain_rows ? format_setting(Kind::duration, *table.retain_rows) : "off";
+  described["retain_rows"] = {{"value", age}, {"source", source}};
+  described["retain_by"] = {{"value", nullptr}, {"source", source}};
+  if (!retain_by.empty()) described["retain_by"].at("value") = retain_by;
   return described;
 }
 

@@ -12,6 +12,7 @@
 namespace firn::iceberg {
 
 class TableMetadata;
+struct RowRetention;
 
 /// The maintenance settings of a table, a namespace, a warehouse or a catalog. An unset member is inherited. Switches
 /// are 0 or 1, and durations are in seconds. Stored by position: append only.
@@ -39,6 +40,9 @@ struct Policy {
   Value compaction_window;  ///< 0: the whole day. Otherwise `kDayMinutes` times its first minute, plus its length.
   Value delete_versions;    ///< Stays unset in the effective policy: an explicit 0 also ends the warnings.
   Value daily_points, monthly_points;  ///< They stay unset in the effective policy, which schedules store.
+  /// Only in a table's own policy, and set together: the members of a RowRetention.
+  Value retain_rows, retain_column;
+  std::string retain_uuid;
 
   friend bool operator==(const Policy&, const Policy&) = default;
 };
@@ -53,6 +57,10 @@ inline constexpr std::string_view kNoColumns = "off", kAdvisedColumns = "auto";
 std::string join_columns(const std::vector<std::string>& names);
 /// The columns that the policy names.
 std::vector<std::string> cluster_columns(const Policy& policy);
+
+inline constexpr std::uint32_t kLevelOfRowRetention = 5;  // An earlier release cannot store the job's results.
+std::optional<RowRetention> row_retention(const Policy& policy);
+void set_row_retention(Policy& policy, const std::optional<RowRetention>& rule);
 
 inline bool is_on(const Policy::Value& value) { return value.value_or(0) != 0; }
 
@@ -69,6 +77,7 @@ struct PolicyLevels {
   bool is_managed_by_server = false;
   std::vector<Policy> namespaces = {};  ///< Between the parent and the table, outermost first.
   std::uint64_t default_writer_pause = 0;
+  std::string retain_by = {};  ///< The present name of the table's `retain_column`, if it is known.
 
   /// The settings that the namespaces and the parent state.
   Policy above() const;

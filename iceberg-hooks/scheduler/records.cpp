@@ -19,7 +19,7 @@ using Action = metadata::EntryChange::Action;
 JobSchedule& TableSchedule::of(JobId job) {
   const auto index = static_cast<std::size_t>(job);
   // All at once, so that references stay valid.
-  jobs.resize(std::max(jobs.size(), static_cast<std::size_t>(JobId::tier) + 1));
+  jobs.resize(std::max(jobs.size(), static_cast<std::size_t>(JobId::retain) + 1));
   return jobs.at(index);
 }
 

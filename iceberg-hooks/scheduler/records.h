@@ -35,7 +35,7 @@ inline constexpr std::string_view kOfferKind = "table-offer";
 inline constexpr std::string_view kNewFileKind = "table-new-file";
 
 /// The index of a row in `job_kinds`.
-enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash, tier };
+enum class JobId : std::uint8_t { compact, expire, orphans, empty_trash, restore_trash, tier, retain };
 enum class JobOutcome : std::uint8_t { unchanged, changed, failed };
 using Counts = std::vector<std::pair<std::string, std::uint64_t>>;
 

@@ -64,7 +64,7 @@ Task<std::size_t> queue_waiting(metadata::Client& client, const jobs::Run& run, 
 
 std::string_view TableDuties::pause_reason(const JobKind& kind) const {
   // Another catalog may name files that this site has not received. Restoring the trash only brings files back.
-  const bool deletes = kind.fills_trash || kind.id == JobId::empty_trash;
+  const bool deletes = kind.fills_trash || kind.id == JobId::empty_trash || kind.id == JobId::retain;
   const bool affected = is_remote ? kind.id != JobId::restore_trash : deletes;
   // A copy of this store would commit files that only the copy has.
   if (braked && affected) return "Deletion is paused. See `firn deletion resume --dry-run`.";

@@ -271,6 +271,7 @@ JobSettings TableRun::job_settings(const Policy& policy, const PolicyLevels& lev
     return read_hold_record(context_.metadata, assignment_.fence.scope, assignment_.table);
   };
   settings.is_compaction_on = [this] { return is_compaction_on(); };
+  settings.retention = {row_retention(policy), [this] { return may_remove_rows(); }, context_.slow_period() / 12};
   settings.first_seen = {schedule_.orphans.location, schedule_.orphans.seen_ms};
   settings.orphan_wait_end = orphan_wait_end(schedule_);
   const bool has_other_slots = options.node != NodeId{} || (options.automatic && options.jobs_max > 1);
@@ -308,11 +309,25 @@ void TableRun::track_backlog(JobSettings& settings) {
   };
 }
 
-Task<bool> TableRun::is_compaction_on() {
+Task<Policy> TableRun::read_current_policy() {
   const TableKey key = TableKey::parse(assignment_.table).value();
   CO_TRY_LET(const OpenTable table, co_await open_table(context_, key, assignment_.fence));
   CO_TRY_LET(const PolicyLevels levels, co_await read_policies(context_, key, table.row, table.version.metadata.get()));
-  co_return is_on(levels.effective().compaction);
+  co_return levels.effective();
+}
+
+Task<bool> TableRun::is_compaction_on() {
+  CO_TRY_LET(const Policy policy, co_await read_current_policy());
+  co_return is_on(policy.compaction);
+}
+
+/// The clock decides which rows go, so a request needs a trusted one too.
+Task<bool> TableRun::may_remove_rows() {
+  CO_TRY_LET(const Policy policy, co_await read_current_policy());
+  CO_TRY(co_await read_duties(duties_.bucket, false));
+  duties_.braked |= context_.is_braked(false);
+  const bool is_paused = !duties_.pause_reason(kind_of(JobId::retain)).empty();
+  co_return !is_paused && row_retention(policy) == row_retention(schedule_.policy);
 }
 
 /// The table is new, or the name of a remote table now belongs to another one. It may have a trash from the time when

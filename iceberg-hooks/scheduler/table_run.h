@@ -49,7 +49,9 @@ class TableRun {
   std::optional<UnixMs> next_timer_without_paused_jobs() const;
   JobSettings job_settings(const Policy& policy, const PolicyLevels& levels);
   void track_backlog(JobSettings& settings);
+  Task<Policy> read_current_policy();
   Task<bool> is_compaction_on();
+  Task<bool> may_remove_rows();
   Task<> begin_schedule(const OpenTable& table);
   Task<> run_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);
   Task<JobReport> call_job(const JobKind& kind, const OpenTable& table, const JobSettings& settings);

@@ -8,6 +8,7 @@
 
 #include "drops.h"
 #include "firn/iceberg/catalog.h"
+#include "firn/iceberg/row_retention.h"
 #include "firn/iceberg/s3_path.h"
 #include "firn/iceberg/table_rights.h"
 #include "firn/iceberg/trash_layout.h"
@@ -253,6 +254,11 @@ Task<PolicyLevels> read_policies(SchedulerContext& context, const TableKey& key,
   if (table) levels.properties = policy_of_properties(*table);
   if (row) {
     CO_TRY_LET(levels.table, decode_policy(row->policy));
+    // The policy may come from a site at a higher level.
+    if (context.metadata.applied_feature_level() < kLevelOfRowRetention) set_row_retention(levels.table, std::nullopt);
+    if (const auto rule = row_retention(levels.table); rule && table) {
+      levels.retain_by = check_row_retention(*table, *rule).value_or("");
+    }
     co_return levels;
   }
   CO_TRY_LET(levels.table, co_await read_policy(context, key.scope(), key.text()));

@@ -3,8 +3,6 @@ firn_library(iceberg_tiering
   SOURCES
     foreign_tables.cpp
     foreign_tables.h
-    partition_periods.cpp
-    partition_periods.h
     snapshot_ages.cpp
     snapshot_ages.h
     survey.cpp

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "firn/iceberg/manifest.h"
+#include "firn/iceberg/partition_periods.h"
 #include "firn/iceberg/tiering.h"
 #include "firn/metadata/versions.h"
-#include "partition_periods.h"
 #include "snapshot_ages.h"
 #include "transition_rules.h"
 

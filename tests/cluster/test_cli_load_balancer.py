@@ -162,6 +162,7 @@ SCRIPTS = {
         table expire {table} --older-than 0s --retain-last 1
         table policy {table} --expire off
         table undo-expiry {table}
+        table retain {table} => Row retention is off
         table orphans {table} --dry-run
         table trash {table}
         table tier {table} --dry-run

@@ -14,6 +14,7 @@ from harness.manual import DOCS
 from harness.own_network import own_network  # noqa: F401
 from harness.production import NEIGHBOUR_BUCKET
 from harness.table_admin import wait_for
+from harness.timed_table import AT, DAY, TimedTable, now
 
 CONNECT_WITH_ENGINES = ["Configure the engine", "Check that it worked"]
 STREAM_WITH_ENGINES = ["With Flink"]
@@ -115,6 +116,7 @@ def test_stream_into_a_table(start_server, tmp_path):
         guide.run("Check that it worked", any_counts=True)
         assert Firn(server).json("table", "show", "lake/db.events")["files"]["data_files"] < 100
         assert count_rows(guide, "db.events") == 10_000
+        guide.run("Remove old rows")
         guide.run("Give slow readers more time")
         guide.run("Run a batch job beside the stream", count=1)
         assert "nightly" in guide.shell("firn table show lake/db.events")
@@ -161,6 +163,14 @@ def test_free_space(start_server, tmp_path):
         guide.run("Check that it worked")
         space = json.loads(guide.shell("firn table show lake/db.events --json"))["space"]
         assert (space["history_bytes"], space["trash_bytes"]) == (0, 0)
+
+        visits = TimedTable(server, "lake", "visits").create_timed((AT, "identity"), kind="date")
+        visits.rename(AT, "visit_date")
+        visits.new_snapshot = lambda *given, made=visits.new_snapshot: made(*given) | {"timestamp-ms": clock.now_ms()}
+        visits.append([{"id": key, "visit_date": (now() - key % 3 * 500 * DAY).date()} for key in range(3000)])
+        guide.run("Remove old rows", count=1, fails=True)
+        guide.run("Remove old rows")
+        wait_for(lambda: len(visits.ids()) == 1000)
 
         guide.shell("firn table drop lake/scratch.import --purge --force")
         wait_for(lambda: s3.list_objects_v2(Bucket="lake", Prefix="scratch/")["KeyCount"] == 0)

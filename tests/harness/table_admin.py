@@ -76,6 +76,9 @@ class TableAdmin:
     def expire(self, table: str, **options: Option) -> Json:
         return self.run("expire", table, **options)
 
+    def retain(self, table: str, **options: Option) -> Json:
+        return self.run("retain", table, **options)
+
     def orphans(self, table: str, **options: Option) -> Json:
         return self.run("orphans", table, **options)
 

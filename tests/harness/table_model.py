@@ -20,6 +20,7 @@ BY_VALUE = {
     "fields": [{"source-id": 3, "transform": "identity", "direction": "desc", "null-order": "nulls-last"}],
 }
 UNPARTITIONED = (0, ())
+FILTERED_TYPES = ("int", "long", "double", "string")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -37,16 +38,18 @@ def differ(first, second):
 class TableModel:
     """Each change sets `intended` before it commits. The caller then calls `settle`, or `resolve` after a failure."""
 
-    def __init__(self, server, warehouse, name, rng, large_files):
+    is_retaining = False
+
+    def __init__(self, server, warehouse, name, rng, large_files, writer=TableWriter, columns=FIXED_COLUMNS):
         self.rng, self.ids = rng, itertools.count()
         self.rows, self.intended, self.tags = {}, {}, {}
-        self.large_files = large_files
+        self.large_files, self.fixed = large_files, len(columns)
         request = {"write-order": BY_VALUE} if rng.random() < 0.3 else {}
         if rng.random() < 0.5:  # A sort then has several outputs.
             request["properties"] = {"write.target-file-size-bytes": "8000"}
         if large_files:
             request = {"properties": {"write.target-file-size-bytes": str(6 << 20)}}
-        self.table = TableWriter(server, warehouse, name).create(rng.choice([2, 2, 3]), FIXED_COLUMNS, **request)
+        self.table = writer(server, warehouse, name).create(rng.choice([2, 2, 3]), columns, **request)
         if rng.random() < 0.5:
             self.table.partition_by("region")
         self.seen = self.table.metadata  # As the writer's last change left it.
@@ -70,11 +73,14 @@ class TableModel:
             self.roll_back: 0.5,
         }
 
-    def new_row(self, key):
+    def new_value(self, column):
         make = {"int": lambda: self.rng.randrange(100), "long": lambda: self.rng.randrange(1 << 40)}
         make |= {"string": lambda: f"v{self.rng.randrange(1000)}", "binary": lambda: None}
         make |= {"double": lambda: self.rng.choice(SCORES)}
-        row = {each["name"]: make[each["type"]]() for each in self.table.schema["fields"]}
+        return make[column["type"]]()
+
+    def new_row(self, key):
+        row = {each["name"]: self.new_value(each) for each in self.table.schema["fields"]}
         return row | {"id": key, "region": self.rng.choice(REGIONS)}
 
     def intend(self, added=(), removed=()):
@@ -109,10 +115,12 @@ class TableModel:
             self.table.commit(self.table.data_files(rows) + self.key_deletes(keys))
 
     def stale_upsert(self):
+        self.stale_write(self.some_keys())
+
+    def stale_write(self, keys):
         """Without loading the table first, and without a retry."""
         self.table.metadata = self.seen
         head = self.table.snapshot()
-        keys = self.some_keys()
         rows = [self.new_row(key) for key in [*keys, next(self.ids)]]
         self.intend(rows)
         files = self.table.data_files(rows) + (self.key_deletes(keys) if keys else [])
@@ -135,7 +143,7 @@ class TableModel:
     def delete_by_position(self):
         keys = self.some_keys()
         self.intend(removed=keys)
-        assert self.table.delete_where(lambda row: row["id"] in keys) == len(keys)
+        assert self.table.delete_where(lambda row: row["id"] in keys) == len(keys) or self.is_retaining
 
     def copy_on_write(self):
         """Replaces one data file by a copy that lacks a row. The copied rows count as new."""
@@ -150,11 +158,11 @@ class TableModel:
     def change_schema(self):
         columns = list(self.table.refresh().schema["fields"])
         new_id = self.table.metadata["last-column-id"] + 1
-        if len(columns) < 7 or (len(columns) < 9 and self.rng.random() < 0.4):
+        if len(columns) < self.fixed + 2 or (len(columns) < self.fixed + 4 and self.rng.random() < 0.4):
             name = next(name for i in itertools.count() if (name := f"c{i}") not in {each["name"] for each in columns})
             columns.append(column(new_id, name, self.rng.choice(["int", "string"])))
         else:
-            old = columns.pop(self.rng.randrange(len(FIXED_COLUMNS), len(columns)))
+            old = columns.pop(self.rng.randrange(self.fixed, len(columns)))
             renamed = old | {"name": f"renamed_{len(self.table.metadata['schemas'])}"}
             promoted = old | {"type": "long"} if old["type"] == "int" else old
             columns += self.rng.choice([[], [renamed], [promoted]])
@@ -171,6 +179,8 @@ class TableModel:
         if head := self.table.refresh().snapshot():
             name = self.rng.choice(["first", "second"])
             self.tags.pop(name, None)
+            if self.is_retaining:
+                self.rows = self.intended = self.without_retained(self.rows, self.table.scan(head))
             self.table.set_ref(name, "tag" if name == "first" else "branch", head["snapshot-id"])
             self.tags[name] = dict(self.rows)
 
@@ -192,9 +202,13 @@ class TableModel:
         # No earlier commit can take effect after this one.
         self.table.update({"action": "set-properties", "updates": {"barrier": str(self.rng.random())}})
         found = self.table.scan(self.table.refresh().snapshot())
-        if not self.differences(found, self.rows):
+        if not self.differences(found, self.without_retained(self.rows, found)):
             self.abandon()
         self.settle()
+
+    def without_retained(self, rows, found):
+        """`rows`, without those that row retention has rightly removed from the scan `found`."""
+        return rows
 
     def differences(self, found, expected):
         ids = [each["id"] for each in self.table.schema["fields"]]
@@ -215,6 +229,7 @@ class TableModel:
     def check(self):
         """Compares the main branch and the other refs with the model, as of the last refresh."""
         found = self.table.scan(self.table.snapshot())
+        self.rows = self.intended = self.without_retained(self.rows, found)
         assert not (problem := self.differences(found, self.rows)), problem
         row_ids = [row.row_id for row in found if row.row_id is not None]
         assert len(set(row_ids)) == len(row_ids), "row ids repeat"
@@ -231,7 +246,8 @@ class TableModel:
     def check_filter(self, found):
         """A plan has every row that matches, once, and no deleted row."""
         rows = [self.table.named(row) for row in found]
-        expression = random_filter(self.rng, [name for name in rows[0] if name != "padding"], rows)
+        names = [each["name"] for each in self.table.schema["fields"] if each["type"] in FILTERED_TYPES]
+        expression = random_filter(self.rng, names, rows)
         planned = [self.table.named(row) for row in self.table.planned_rows(self.table.snapshot(), filter=expression)]
         keys = [row["id"] for row in planned]
         assert len(set(keys)) == len(keys) and set(keys) <= set(self.rows), f"{expression} gives deleted rows"

@@ -9,10 +9,12 @@ import threading
 import time
 
 from harness.catalog import Rest, table_path
+from harness.retention_model import RetentionModel
 from harness.table_admin import AdminError, TableAdmin
 from harness.table_model import TableModel
 from harness.table_reader import Missing, Unavailable
 from harness.table_writer import Conflict
+from harness.timed_table import now
 
 STEPS_PER_TABLE = 400
 CHECK_EVERY = 25
@@ -43,7 +45,8 @@ class TableTrial:
     def run(self, steps):
         for first in range(0, steps, STEPS_PER_TABLE):
             large_files = first // STEPS_PER_TABLE % 8 == 1
-            self.model = TableModel(self.server, self.warehouse, f"t{first}", self.rng, large_files)
+            arguments = self.server, self.warehouse, f"t{first}", self.rng
+            self.model = TableModel(*arguments, large_files) if large_files else RetentionModel(*arguments)
             for step in range(first, min(steps, first + STEPS_PER_TABLE)):
                 try:
                     self.step(step)
@@ -93,6 +96,18 @@ class TableTrial:
                 admin.policy(self.model.table.full_name, cluster_by=self.rng.choice(CLUSTERINGS))
             ((name, options),) = self.rng.choices(*zip(*JOBS, strict=True))
             self.job = admin.start(name, self.model.table.full_name, **options)
+        elif not self.job and not self.model.large_files and self.rng.random() < 0.05:
+            self.retain(admin)
+
+    def retain(self, admin):
+        """Most runs race with the changes. The others must leave no expired row."""
+        if self.killer:  # A request whose response is lost would run unnoticed.
+            return
+        began, self.model.is_retaining = now(), True
+        self.job = admin.start("retain", self.model.table.full_name)
+        if self.held_at is None and self.rng.random() < 0.4:
+            self.end_job(admin.wait(self.job))
+            self.model.check_complete(began)
 
     def administer(self):
         """Only while no crash is due, because the model must know the outcome."""
@@ -119,16 +134,17 @@ class TableTrial:
         self.check(listing=True)
 
     def end_job(self, result):
-        if self.held_at is not None and result["job"] == "compact":
+        if self.held_at is not None and result["job"] in ("compact", "retain"):
             snapshots = self.model.table.refresh().metadata.get("snapshots", [])
             assert all(each["sequence-number"] <= self.held_at for each in snapshots if "firn.job" in each["summary"])
-            self.totals["compactions under a hold"] += 1
+            self.totals["compactions under a hold" if result["job"] == "compact" else "removals under a hold"] += 1
         self.job = None
         assert result["outcome"] != "failed" or self.job_saw_crash or self.killer, result
         assert result["job"] != "compact" or not result.get("skipped"), result
         self.totals.update({f"{result['job']} {name}": count for name, count in result.get("counts", {}).items()})
         self.totals[f"{result['job']} {result['outcome']}"] += 1
         self.check(listing=result["job"] != "compact")
+        self.model.is_retaining = False
 
     def check(self, listing=False):
         """A snapshot that expires while it is read may lose its files. One that stays may not."""
@@ -190,6 +206,8 @@ class TableTrial:
             exclusive = {"exclusive_location": True} if name == "orphans" else {}
             self.end_job(admin.run(name, table.full_name, **options, **exclusive))
         self.totals.update({"rebased commits": self.model.rebased, "plans that pruned": self.model.pruned})
+        if not self.model.large_files:
+            self.totals += self.model.totals
         table.avro.cache_clear()
         table.columns.cache_clear()
         self.check(listing=True)

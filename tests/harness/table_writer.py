@@ -25,8 +25,10 @@ ARROW_TYPES = {
     "string": pyarrow.string(),
     "binary": pyarrow.binary(),
     "date": pyarrow.date32(),
+    "timestamp": pyarrow.timestamp("us"),
+    "timestamptz": pyarrow.timestamp("us", "UTC"),
 }
-AVRO_TYPES = {"date": "int"}
+AVRO_TYPES = {"date": "int", "timestamp": "long", "timestamptz": "long"}
 BOUNDS = {"int": struct.Struct("<i").pack, "long": struct.Struct("<q").pack, "string": str.encode}
 BOUNDS["double"] = struct.Struct("<d").pack
 LIST_WRITER = avro_files.Writer(manifest_schemas.MANIFEST_FILE)
@@ -104,6 +106,9 @@ class TableWriter(TableReader):
         return next(
             each for schema in schemas for each in schema["fields"] if each["id"] == partition_field["source-id"]
         )
+
+    def partition_type(self, field):
+        return self.source(field)["type"]
 
     def partition_of(self, row):
         spec_id = self.metadata["default-spec-id"]
@@ -196,7 +201,7 @@ class TableWriter(TableReader):
     def write_manifest(self, snapshot_id, spec_id, entries):
         """`entries` are pairs of a status and a file. Returns the manifest's entry, without a sequence number."""
         spec, is_data = self.spec(spec_id), entries[0][1].content == DATA
-        partition = tuple((field["field-id"], field["name"], self.source(field)["type"]) for field in spec)
+        partition = tuple((field["field-id"], field["name"], self.partition_type(field)) for field in spec)
         records = [
             vars(file)
             | {"status": status, "data_file": file.fields}

@@ -51,13 +51,13 @@ class WorkerGate:
         return any(pathlib.Path("/proc", pid).exists() for pid in self.pids())
 
     @contextlib.contextmanager
-    def holding(self, admin: TableAdmin, table: str, **options: str) -> Iterator[Json]:
-        """Runs the block while a compaction waits for its worker. The yielded dict then receives the job's result."""
+    def holding(self, admin: TableAdmin, table: str, job: str = "compact", **options: str) -> Iterator[Json]:
+        """Runs the block while the job waits for its worker. The yielded dict then receives the job's result."""
         self.close()
         result: Json = {}
         try:
             before = self.starts()
-            request = admin.start("compact", table, **options)
+            request = admin.start(job, table, **options)
             wait_for(lambda: self.starts() > before)
             yield result
         finally:

@@ -2,6 +2,7 @@
 
 import json
 import struct
+import time
 import uuid
 
 import pytest
@@ -147,3 +148,10 @@ def test_the_list_has_bounds_of_four_bytes_also_for_a_manifest_that_is_kept(serv
     [listed] = [each for each in table.manifests(table.refresh().snapshot()) if each["partition_spec_id"] == 1]
     assert listed["manifest_path"] == kept["manifest_path"]
     assert [listed["partitions"][0][side] for side in ("lower_bound", "upper_bound")] == [struct.pack("<i", 5)] * 2
+
+
+def test_row_retention_does_not_read_milliseconds_as_microseconds(server, append):
+    table, admin = partitioned(server, "timestamptz", "identity"), TableAdmin(server)
+    append(table, MILLIS, int(time.time() * 1000))
+    admin.policy(table.full_name, retain_rows="30d", force=True)
+    assert admin.retain(table.full_name)["skipped"] == {"has a partition value of another type": 1}

@@ -13,4 +13,7 @@ def test_a_table_agrees_with_its_model(make_server, rng, full, step_divisor):
     assert totals["compact delete_files_converted"] and totals["plans that pruned"]
     assert steps < 10_000 or (totals["compact files_sorted"] and totals["rebased commits"])
     assert steps < 10_000 or (totals["compactions under a hold"] and totals["undrops after a purge"])
+    removals = [totals[f"rows removed by {each}"] for each in ("year", "month", "day", "hour", "identity")]
+    assert steps < 10_000 or (all(removals) and totals["retain delete_files_removed"] and totals["complete removals"])
+    assert steps < 10_000 or totals["appends rebased over a removal"]
     assert totals["compact files_rewritten"] and totals["compact files_stitched"] and totals["expire changed"]

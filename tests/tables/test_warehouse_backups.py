@@ -11,6 +11,7 @@ from harness.server import FirnServer
 from harness.table_reader import TableReader
 from harness.table_writer import TableWriter
 from harness.tier_proxy import TierProxy
+from harness.timed_table import AT, TimedTable
 
 source, remote = replication_stores.source, replication_stores.remote
 
@@ -42,9 +43,10 @@ def ids_in(server, bucket, name="t"):
 
 
 def test_an_empty_server_gets_the_tables_with_their_history_policies_and_guard(backup, empty):
-    table = TableWriter(backup.source, backup.bucket).create()
+    table = TimedTable(backup.source, backup.bucket).create_timed((AT, "day"))
     append(table, 1, 2, 3)
-    backup.firn().text("table", "policy", f"{backup.bucket}/db.t", "--expire-retain-last", "77")
+    backup.firn().text("table", "policy", table.full_name, "--expire-retain-last", "77")
+    backup.firn().text("table", "policy", table.full_name, "--retain-rows", "9d", "--force")
     first = backup.add(interval="1h")["backup"]["newest_point"]
     append(table, 4, 5, 6)
     backup.add(interval="1h")
@@ -58,6 +60,7 @@ def test_an_empty_server_gets_the_tables_with_their_history_policies_and_guard(b
     assert rest.ok("GET", "namespaces/db")["properties"]["owner"] == "sales"
     policy = backup.firn(empty).json("table", "policy", f"{backup.bucket}/db.t")["policy"]
     assert (policy["expire_retain_last"]["value"], policy["compaction"]["value"]) == ("77", "off")
+    assert policy["retain_rows"]["value"] == "off"
     data = next(key for key in keys_of(empty.client(), backup.bucket) if key.endswith(".parquet"))
     assert empty.wire().delete(f"/{backup.bucket}/{data}").status >= 400
 

@@ -11,7 +11,8 @@ extern const Command kInit, kPrepare, kRecover, kErasurePlan, kErasureSet;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
 extern const Command kTableList, kTableShow, kTableHistory, kTableCompact, kTableExpire, kTableOrphans, kTableTrash;
 extern const Command kTableTier, kTablePolicy, kTableGuard, kTableSnapshots, kTableRollback, kTableDrop,
-    kTableUndoExpiry, kTableDropped, kTableUndrop, kTableForget, kTableHold, kTableRepairTimes, kTableAccess;
+    kTableUndoExpiry, kTableDropped, kTableUndrop, kTableForget, kTableHold, kTableRepairTimes, kTableAccess,
+    kTableRetain;
 extern const Command kCatalogAdd, kCatalogList, kCatalogRemove;
 extern const Command kTierAdd, kTierList, kTierCheck, kTierRemove, kTierRecover;
 extern const Command kLifecycleCheck, kDeletionResume;
@@ -98,6 +99,7 @@ constexpr std::array kCommands{
     &kTableCompact,
     &kTableExpire,
     &kTableUndoExpiry,
+    &kTableRetain,
     &kTableOrphans,
     &kTableTrash,
     &kTableTier,

@@ -1,5 +1,7 @@
 // Policies and the guard.
 #include <algorithm>
+
+#include "commands/retain_rows.h"
 #include "firn/base/log.h"
 #include "firn/base/retry.h"
 #include "firn/base/try.h"
@@ -95,12 +97,12 @@ Task<> check_extra_location(const OpenTable& table, std::string_view folder,
 }
 
 Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& name, const Settings& changes,
-                                const TableCommands::MayDelete& may_delete) {
+                                const TableCommands::MayDelete& may_delete, const RetentionPlan& retention) {
   CO_TRY_LET(FoundTable table, co_await find_table(context, name));
   const std::optional<metadata::EntryFence> no_fence;
   const auto open = co_await open_table(context, table.key, no_fence);
   const TableMetadata* const document = metadata_or_null(open);
-  if (changes.empty()) co_return co_await read_policies(context, table.key, table.row, document);
+  if (changes.empty() && !retention.applies) co_return co_await read_policies(context, table.key, table.row, document);
   Policy asked;
   for (const auto& [setting, text] : changes) CO_TRY(change_policy(asked, setting, text));
   if (const std::vector<std::string> columns = cluster_columns(asked); !columns.empty()) {
@@ -118,7 +120,9 @@ Task<PolicyLevels> table_policy(SchedulerContext& context, const std::string& na
   }
   if (table.row) {
     metadata::ConfigureTable command{.bucket = table.key.bucket, .id = table.key.id};
-    CO_TRY_LET(command.policy, changed_policy(table.row->policy, changes, uuid));
+    CO_TRY_LET(Policy stored, decode_policy(table.row->policy));
+    if (retention.applies) set_row_retention(stored, retention.rule);
+    CO_TRY_LET(command.policy, changed_policy(metadata::encode_value(stored), changes, uuid));
     CO_TRY_LET(table.row, co_await context.metadata.execute(std::move(command)));
   } else {
     CO_TRY(co_await change_policy_entry(context.metadata, table.key.scope(), table.key.text(), changes, uuid));
@@ -244,22 +248,34 @@ Task<std::string> warn_of_kept_versions(SchedulerContext& context, const std::st
 Task<json::object> TableCommands::policy(std::string target, Settings changes, MayDelete may_delete,
                                          MayDelete may_delete_versions) {
   CO_TRY_LET(const QualifiedName parsed, parse_target(target));
+  CO_TRY_LET(const RetentionChange asked, take_retention_change(changes));
   CO_TRY(co_await check_usable(context_, parsed, changes));
   CO_TRY(co_await check_delete_versions(context_, target, parsed, changes, may_delete_versions));
+  CO_TRY_LET(const RetentionPlan retention, co_await plan_retention(context_, target, asked));
+  if (retention.is_preview()) changes.clear();
   auto change = parsed.name.name.empty() ? parent_policy(context_, parsed, changes)
-                                         : table_policy(context_, target, changes, may_delete);
+                                         : table_policy(context_, target, changes, may_delete, retention);
   CO_TRY_LET(const PolicyLevels levels, co_await std::move(change));
   for (const auto& [name, text] : changes) log::info("table policy of {}: {} is {}", target, name, text);
   json::object result{{"target", target}, {"policy", levels.describe()}};
   // The policy is stored, so a table that cannot be loaded must not fail the command.
   const auto warning = co_await warn_of_kept_versions(context_, target, parsed, levels.effective());
-  if (warning && !warning->empty()) result["warnings"].emplace_array().emplace_back(*warning);
+  json::array warnings = retention_warnings(retention, levels.effective(), target);
+  if (warning && !warning->empty()) warnings.emplace_back(*warning);
+  if (!warnings.empty()) result["warnings"] = std::move(warnings);
+  if (retention.rule) result["retention"] = retention.preview;
+  if (retention.applies) {
+    const json::string& age = result.at("policy").at("retain_rows").at("value").as_string();
+    log::info("table policy of {}: retain_rows is {}{}", target, age.c_str(),
+              retention.rule ? " by " + levels.retain_by : "");
+  }
   co_return result;
 }
 
 Result<std::string> TableCommands::restorable_policy(std::string_view stored) {
   TRY_LET(Policy policy, decode_policy(stored));
   TRY(change_policy(policy, "cold_tier", "default"));
+  set_row_retention(policy, std::nullopt);  // It would remove the rows that the restore brings back.
   return policy == Policy() ? std::string() : metadata::encode_value(policy);
 }
 

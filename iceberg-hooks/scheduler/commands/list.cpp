@@ -26,10 +26,10 @@ json::object due_deletions(TableSchedule& schedule, UnixMs now_ms) {
   json::object due;
   for (const JobKind& kind : job_kinds()) {
     const bool is_enabled = kind.enabled_by == nullptr || is_on(schedule.policy.*kind.enabled_by);
-    if (kind.older_than == nullptr || !is_enabled || schedule.of(kind.id).due_ms.value_or(now_ms + 1) > now_ms)
-      continue;
+    const bool deletes = kind.older_than != nullptr || kind.id == JobId::retain;
+    if (!deletes || !is_enabled || schedule.of(kind.id).due_ms.value_or(now_ms + 1) > now_ms) continue;
     if (kind.id == JobId::orphans && orphan_wait_end(schedule) > now_ms) continue;
-    const Policy::Value& seconds = schedule.policy.*kind.older_than;
+    const Policy::Value seconds = kind.older_than ? schedule.policy.*kind.older_than : std::nullopt;
     due[kind.name] = seconds ? json::value(*seconds) : json::value();
   }
   return due;

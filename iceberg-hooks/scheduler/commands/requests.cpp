@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "commands/retain_rows.h"
 #include "commands/running_job.h"
 #include "firn/base/invariant.h"
 #include "firn/base/random_bytes.h"
@@ -62,6 +63,7 @@ Task<json::object> TableCommands::request_job(std::string_view job, std::string 
   const bool undoes = job == "undo-expiry";
   const auto kind = std::ranges::find(job_kinds(), undoes ? "restore-trash" : job, &JobKind::name);
   CO_TRY(FIRN_INVARIANT(kind != job_kinds().end()));
+  if (kind->id == JobId::retain) CO_TRY(check_retention_level(context_));
   JobRequest request{.job = kind->id, .node = context_.options.node};
   if (undoes) request.undo_seconds = 0;
   // Without an age, the request empties the whole trash.

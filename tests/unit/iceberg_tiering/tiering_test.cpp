@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "partition_periods.h"
+#include "firn/iceberg/partition_periods.h"
 #include "snapshot_ages.h"
 
 namespace firn::iceberg::tiering {

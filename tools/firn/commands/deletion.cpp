@@ -81,7 +81,7 @@ class DeletionPreview {
         continue;
       }
       const auto counts = object_at(run, "counts");
-      std::uint64_t count = number_in(counts, "snapshots_removed");
+      std::uint64_t count = number_in(counts, "snapshots_removed") + number_in(counts, "rows_removed");
       if (count == 0) count = number_in(counts, "files_trashed") + number_in(counts, "files_deleted");
       if (count > 0) add(job, table, count, text_at(run, "reason"));
     }

@@ -129,6 +129,12 @@ Result<Json> tier(const Arguments& arguments, const Environment& environment) {
   return run_table_job(arguments, environment, "tier", {});
 }
 
+constexpr Option kRetainOptions[]{kOwnTableArgument, kDryRun};
+
+Result<Json> retain(const Arguments& arguments, const Environment& environment) {
+  return run_table_job(arguments, environment, "retain", {});
+}
+
 constexpr Option kTrashOptions[]{
     kTableArgument,
     {"--restore", flag, "", "Move the files back."},
@@ -208,6 +214,15 @@ extern const Command kTableUndoExpiry{
     .request = undo_expiry,
     .render = render_job,
     .details = "The current snapshot and all later commits stay. The table's policy must not have expiry on."};
+
+extern const Command kTableRetain{.name = "table retain",
+                                  .summary = "Remove the rows that are older than the table's policy allows.",
+                                  .options = kRetainOptions,
+                                  .request = retain,
+                                  .render = render_job,
+                                  .details =
+                                      "Set the age with `firn table policy TABLE --retain-rows`. The space returns "
+                                      "when the earlier snapshots expire."};
 
 extern const Command kTableOrphans{.name = "table orphans",
                                    .summary = "Move files that no snapshot reaches to the trash.",

@@ -1,4 +1,6 @@
 // `firn table policy`, `hold` and `guard`.
+#include <fmt/format.h>
+
 #include <span>
 
 #include "commands/table.h"
@@ -7,6 +9,7 @@
 #include "json_fields.h"
 #include "request.h"
 #include "rest_table.h"
+#include "text.h"
 
 namespace firn::cli {
 namespace {
@@ -48,18 +51,50 @@ constexpr Option kPolicyOptions[]{
      "In a versioned bucket, delete a file's old version with its copy in the trash. Default: off."},
     {"--cold-tier", text, "TIER|off", "Move old partitions of the current snapshot to this tier. Default: off."},
     {"--cold-after", text, "DURATION", "With --cold-tier: the time since the end of a partition's period."},
+    {"--retain-rows", text, "DURATION|off",
+     "For one table: remove the partitions that ended this long ago. Default: off."},
+    {"--retain-by", text, "COLUMN",
+     "The time column for --retain-rows. Default: the only one that partitions the table."},
+    {"--force", flag, "", "Set --retain-rows. Without it, the command only shows which rows would be removed."},
 };
 
 Result<boost::json::object> policy(const Arguments& arguments, const Environment& environment) {
   AdminClient::Parameters parameters;
-  for (const Option& option : std::span(kPolicyOptions).subspan(1)) add_parameter(parameters, arguments, option.name);
+  for (const Option& option : std::span(kPolicyOptions).subspan(1)) {
+    if (option.kind != flag) add_parameter(parameters, arguments, option.name);
+  }
   const std::string method = parameters.empty() ? "GET" : "POST";
+  if (arguments.flag("--force") && !parameters.empty()) parameters.emplace_back("force", "true");
   parameters.emplace_back("target", arguments.text("TARGET"));
   return call(arguments, environment, method, "tables/policy", std::move(parameters));
 }
 
+std::string format_retention_preview(const boost::json::object& retention) {
+  std::string out = text_at(retention, "reason") + "\n";
+  const boost::json::array periods = array_at(retention, "periods");
+  Table table({"PARTITIONS THAT ENDED", "FILES", "ROWS"}, {1, 2});
+  for (const auto& value : periods) {
+    const boost::json::object& period = value.as_object();
+    const std::string end = readable_utc(period.at("end_unix_ms").to_number<UnixMs>());
+    table.add({flag_in(period, "includes_earlier") ? end + " or earlier" : end,
+               std::to_string(number_in(period, "files")), std::to_string(number_in(period, "rows"))});
+  }
+  if (!periods.empty()) out += table.text();
+  const boost::json::object skipped = object_at(retention, "skipped");
+  for (const auto& member : skipped) {
+    out +=
+        fmt::format("Keeps {}: {}\n", format_count(number_in(skipped, member.key()), "file"), printable(member.key()));
+  }
+  return out;
+}
+
 Report render_policy(const boost::json::object& result, const Arguments&) {
-  return {format_policy(object_at(result, "policy")) + format_warnings(result)};
+  const boost::json::object retention = object_at(result, "retention");
+  const std::string settings = format_policy(object_at(result, "policy"));
+  if (retention.empty()) return {settings + format_warnings(result)};
+  const std::string preview = format_retention_preview(retention) + format_warnings(result);
+  if (flag_in(retention, "applied")) return {settings + "\n" + preview};
+  return {preview + "Nothing was changed. Add --force to set the policy.\n", ExitCode::failure};
 }
 
 constexpr Option kHoldOptions[]{

@@ -193,6 +193,16 @@ std::string format_tiering(const Json& tiering, std::uint64_t now_ms) {
                      format_bytes(count("data_bytes")), format_relative(count("scanned_unix_ms"), now_ms));
 }
 
+std::string format_row_retention(const Json& policy) {
+  const std::string age = text_at(object_at(policy, "retain_rows"), "value");
+  if (age.empty() || age == "off") return "";
+  const std::string column = text_at(object_at(policy, "retain_by"), "value");
+  const bool expires = text_at(object_at(policy, "expire"), "value") == "on";
+  return line("Rows", fmt::format("kept for {}{}", age, column.empty() ? "" : " by " + column)) +
+         line("", fmt::format("Their space returns only with snapshot expiry, which is {}.", expires ? "on" : "off")) +
+         line("", "Tags, restore points, branches and the trash keep removed rows, so this is no erasure.");
+}
+
 Report render_table_show(const Json& result, const Arguments&) {
   const std::uint64_t now_ms = number_in(result, "now_unix_ms");
   std::string out = line("Table", text_at(result, "table"));
@@ -207,6 +217,7 @@ Report render_table_show(const Json& result, const Arguments&) {
   if (const Json tiering = object_at(result, "tiering"); !tiering.empty()) {
     out += line("In tiers", format_tiering(tiering, now_ms));
   }
+  out += format_row_retention(object_at(result, "policy"));
   out += line("Guard", flag_in(result, "guard") ? "on" : "off");
   const Json running = object_at(result, "running");
   if (!running.empty()) out += format_running(running);

@@ -22,7 +22,10 @@ SnapshotsById snapshots_by_id(const TableMetadata& table);
 /// The snapshot `id` and its ancestors, newest first, as far as the table has them.
 std::vector<const boost::json::object*> ancestors_of(const TableMetadata& table, std::optional<std::int64_t> id);
 
-/// The times of the last two commits to main, newest first, without Firn's compactions.
+/// Whether Firn's row retention committed the snapshot. Unlike a compaction, it removes rows and has its real time.
+bool is_own_retention(const boost::json::object& snapshot);
+
+/// The times of the last two commits to main, newest first, without Firn's compactions and row retention.
 std::vector<UnixMs> last_writes(const TableMetadata& table);
 
 SnapshotFiles files_of_snapshot(const boost::json::object& snapshot);

@@ -85,9 +85,13 @@ class TableCommands {
   /// Succeeds if the caller may delete every key below the prefix.
   using MayDelete = std::function<Task<>(std::string_view bucket, std::string_view prefix)>;
   /// Changes the policy of a table, namespace, warehouse or catalog, and returns the effective one. The value "default"
-  /// resets a setting. `may_delete_versions` asks for the right to delete versions by id.
+  /// resets a setting. `may_delete_versions` asks for the right to delete versions by id. A change that sets row
+  /// retention is only previewed, unless it has "force". The caller checks the rights for it: see `sets_row_retention`.
   Task<Json> policy(std::string target, Settings changes, MayDelete may_delete, MayDelete may_delete_versions = {});
-  /// A stored policy from a backup, without its cold tier. Empty if no setting is left. Errc::corrupt.
+  /// Whether these changes would let Firn remove rows.
+  static bool sets_row_retention(Settings changes);
+  /// A stored policy from a backup, without its cold tier and row retention. Empty if no setting is left.
+  /// Errc::corrupt.
   static Result<std::string> restorable_policy(std::string_view stored);
   Task<Json> set_guard(std::string table, bool on);
   /// Takes or renews the hold of that name. A duration of zero releases it.

@@ -55,6 +55,7 @@ inline constexpr auto kScopedActions = [] {
       {"firn:HoldTable", tables, team, kChange},
       {"firn:RepairTableTimes", tables, team, kChange},
       {"firn:SetTableGuard", tables, platform, kChange},
+      {"firn:RetainTableRows", tables, platform, kChange},
       {"firn:UndropTable", tables, team, {kCreateTable}},
       {"firn:ForgetTable", tables, team, {kDropTable, kWriteTableData}},
       {"firn:GrantAccess", tables, team},

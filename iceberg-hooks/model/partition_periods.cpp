@@ -1,4 +1,4 @@
-#include "partition_periods.h"
+#include "firn/iceberg/partition_periods.h"
 
 #include <algorithm>
 #include <array>
@@ -11,22 +11,22 @@
 #include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/primitive_columns.h"
 
-namespace firn::iceberg::tiering {
+namespace firn::iceberg {
 namespace {
 
 using PeriodUnit = PartitionPeriods::Unit;
 using NamedUnit = std::pair<std::string_view, PeriodUnit>;
-using ColumnUnits = std::map<std::int64_t, PeriodUnit>;
+using ColumnUnits = std::map<std::int64_t, std::optional<PeriodUnit>>;
 
-constexpr auto kTransforms = std::to_array<NamedUnit>({{"year", PeriodUnit::years},
-                                                       {"month", PeriodUnit::months},
-                                                       {"day", PeriodUnit::days},
-                                                       {"hour", PeriodUnit::hours}});
-constexpr auto kTypes = std::to_array<NamedUnit>({{"date", PeriodUnit::days},
-                                                  {"timestamp", PeriodUnit::microseconds},
-                                                  {"timestamptz", PeriodUnit::microseconds},
-                                                  {"timestamp_ns", PeriodUnit::nanoseconds},
-                                                  {"timestamptz_ns", PeriodUnit::nanoseconds}});
+constexpr auto kTimeTransforms = std::to_array<NamedUnit>({{"year", PeriodUnit::years},
+                                                           {"month", PeriodUnit::months},
+                                                           {"day", PeriodUnit::days},
+                                                           {"hour", PeriodUnit::hours}});
+constexpr auto kTimeTypes = std::to_array<NamedUnit>({{"date", PeriodUnit::days},
+                                                      {"timestamp", PeriodUnit::microseconds},
+                                                      {"timestamptz", PeriodUnit::microseconds},
+                                                      {"timestamp_ns", PeriodUnit::nanoseconds},
+                                                      {"timestamptz_ns", PeriodUnit::nanoseconds}});
 
 template <std::size_t kCount>
 std::optional<PeriodUnit> find_unit(const std::array<NamedUnit, kCount>& units, std::string_view name) {
@@ -35,20 +35,22 @@ std::optional<PeriodUnit> find_unit(const std::array<NamedUnit, kCount>& units, 
   return found == units.end() ? std::nullopt : std::optional(found->second);
 }
 
-/// The date and timestamp columns of all schemas.
+/// A column has no unit if its schemas disagree, because a partition value does not say which one it uses.
 ColumnUnits time_columns(const TableMetadata& table) {
   ColumnUnits columns;
   for (const auto& [id, type] : primitive_columns(table)) {
-    if (const auto unit = find_unit(kTypes, type)) columns[id] = *unit;
+    const auto unit = find_unit(kTimeTypes, type);
+    std::optional<PeriodUnit>& known = columns.try_emplace(id, unit).first->second;
+    if (known != unit) known.reset();
   }
   return columns;
 }
 
 std::optional<PeriodUnit> unit_of(const json::object& field, const ColumnUnits& columns) {
   const std::string_view transform = text(field, "transform");
-  if (!boost::iequals(transform, "identity")) return find_unit(kTransforms, transform);
+  if (!boost::iequals(transform, "identity")) return find_unit(kTimeTransforms, transform);
   const auto column = columns.find(optional_number(field, "source-id").value_or(-1));
-  return column == columns.end() ? std::nullopt : std::optional(column->second);
+  return column == columns.end() ? std::nullopt : column->second;
 }
 
 UnixMs start_of_month(std::int64_t months_since_epoch) {
@@ -72,15 +74,24 @@ UnixMs period_end(PeriodUnit unit, std::int64_t value) {
 
 }  // namespace
 
-PartitionPeriods::PartitionPeriods(const TableMetadata& table) {
+PartitionPeriods::PartitionPeriods(const TableMetadata& table, std::optional<std::int64_t> column) {
   const ColumnUnits columns = time_columns(table);
   for (const json::value& spec : items(table.json(), "partition-specs")) {
     const json::array& fields = items(spec.as_object(), "fields");
     for (std::size_t position = 0; position < fields.size(); ++position) {
-      const auto unit = unit_of(fields[position].as_object(), columns);
+      const json::object& field = fields[position].as_object();
+      if (column && optional_number(field, "source-id") != column) continue;
+      const auto unit = unit_of(field, columns);
       if (unit) fields_[number(spec.as_object(), "spec-id")].push_back({position, *unit});
     }
   }
+}
+
+bool PartitionPeriods::has_short_periods() const {
+  const auto is_short = [](const Field& field) {
+    return field.unit != Unit::years && field.unit != Unit::months && field.unit != Unit::days;
+  };
+  return std::ranges::any_of(fields_, [&](const auto& spec) { return std::ranges::any_of(spec.second, is_short); });
 }
 
 std::optional<UnixMs> PartitionPeriods::end_of(std::int32_t spec_id,
@@ -98,4 +109,4 @@ std::optional<UnixMs> PartitionPeriods::end_of(std::int32_t spec_id,
   return latest;
 }
 
-}  // namespace firn::iceberg::tiering
+}  // namespace firn::iceberg
