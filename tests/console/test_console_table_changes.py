@@ -16,6 +16,7 @@ from harness.table_admin import TableAdmin
 from harness.table_rights import READ, table_rights
 from harness.table_writer import TableWriter
 from harness.teams import grant, team_table
+from harness.timed_table import AT, DAY, TimedTable, now
 
 # JavaScript's numbers cannot tell these apart.
 IDS = [2**63 - 3, 2**63 - 2, 2**63 - 1]
@@ -205,3 +206,27 @@ def test_holds_are_listed_and_a_purged_table_comes_back(console_server, open_con
     submit(page, "Undrop")
     expect(rows_of(page, "Recently dropped")).to_have_count(0)
     assert head(table) == IDS[2]
+
+
+def test_row_retention_is_set_after_a_preview(console_server, table, open_console):
+    timed, admin = TimedTable(console_server, table.warehouse, "timed"), TableAdmin(console_server)
+    timed.create_timed((AT, "day")).append([{"id": days, "at": now() - days * DAY} for days in (1, 40, 50)])
+
+    def age():
+        return admin.policy(timed.full_name)["policy"]["retain_rows"]["value"]
+
+    page = open_console(console_server, table_path(timed.full_name, "maintenance"))
+    press(page, "button", "Set row retention")
+    for text, expected in (("30", "Keep rows for must be"), ("30d", "removes 2 rows"), ("45d", "removes 1 row")):
+        type_into(page, "Keep rows for", text)
+        press(page, "button", "Preview")
+        expect(page.get_by_role("dialog")).to_contain_text(expected)
+    expect(rows_of(page, "Partitions to remove")).to_have_count(1)
+    check_page(page, "table-row-retention")
+    assert age() == "off"
+    press(page, "button", "Remove old rows from now on")
+    expect(region(page, "Row retention")).to_contain_text("Rows are kept for 45d by at.")
+    press(page, "button", "Turn off")
+    page.get_by_role("dialog").get_by_role("button", name="Turn off").click()
+    expect(region(page, "Row retention")).to_contain_text("Off.")
+    assert age() == "off"

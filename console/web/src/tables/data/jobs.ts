@@ -7,6 +7,7 @@ const JOB_NAMES: Record<string, string> = {
   "empty-trash": "Trash emptying",
   "restore-trash": "Trash restore",
   tier: "Tiering",
+  retain: "Row retention",
 };
 
 export function jobName(job: string | undefined): string {

@@ -83,6 +83,17 @@ export interface Trash {
 
 export type Policy = Record<string, { value: string | null; source: string }>;
 
+/** The response to a policy change that sets row retention. */
+export interface RetentionPreview {
+  retention: {
+    reason: string;
+    column: string;
+    periods: { end_unix_ms: number; includes_earlier: boolean; files: number; rows: number }[];
+    skipped: Record<string, number>;
+  };
+  warnings?: string[];
+}
+
 /** A row of `GET tables`. */
 export interface TableRow {
   table: string;

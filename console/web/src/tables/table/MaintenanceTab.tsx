@@ -18,6 +18,7 @@ import type { JobRecord, TableStatus } from "../data/types";
 import { HoldsPanel } from "./HoldsPanel";
 import { JobResult, OUTCOMES } from "./JobResult";
 import { PolicyPanel } from "./PolicyPanel";
+import { RowRetentionPanel } from "./RowRetentionPanel";
 import type { TabProps } from "./tab";
 import { TrashPanel } from "./TrashPanel";
 
@@ -130,6 +131,7 @@ export function MaintenanceTab({ table, status, jobs }: Omit<TabProps, "loaded">
       <HoldsPanel holds={status.data?.files?.holds ?? []} />
       {trash && <TrashPanel table={table} trash={trash} jobs={jobs} />}
       <History table={table} />
+      {status.data?.fully_pinned !== undefined && <RowRetentionPanel table={table} policy={status.data.policy} />}
       <PolicyPanel table={table} status={status} />
     </>
   );
