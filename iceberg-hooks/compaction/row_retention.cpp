@@ -14,6 +14,7 @@
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/iceberg/charged.h"
+#include "firn/iceberg/json_shape.h"
 #include "firn/iceberg/wording.h"
 #include "hold_reader.h"
 
