@@ -29,12 +29,12 @@ class Bucket:
         cpus = ",".join(map(str, os.sched_getaffinity(0)))
         self.generator = generator.Generator(generator.build(folder / "load"), cpus)
 
-    def load(self, op: str, prefix: str, **options: object) -> Figures:
+    def load(self, op: str, prefix: str, under: str = "", **options: object) -> Figures:
         target = types.SimpleNamespace(name="firn", address=f"{self.firnd.host}:{self.firnd.port}", tls=False,
                                        access=self.firnd.access_key, secret=self.firnd.secret_key)
         settings = {"objects": self.counts[prefix], "size": KINDS[prefix][1], "conc": 32, "retries": 10,
                     "time-max": f"{WAIT_SECONDS_MAX}s"}
-        return dict(self.generator.must(target, WAREHOUSE, op=op, prefix=prefix, **(settings | options)))
+        return dict(self.generator.must(target, WAREHOUSE, op=op, prefix=prefix + under, **(settings | options)))
 
     def objects(self) -> int:
         return int(self.server.get("usage")["buckets"][0]["objects"])
