@@ -73,13 +73,16 @@ def test_a_rejected_command_is_repeated_and_a_closed_idle_connection_is_no_failu
     assert_delivered(server, redis, writer)
 
 
-def test_an_expired_object_leaves_the_hash(redis, make_server):
+def test_an_expired_object_leaves_the_hash_and_a_read_changes_nothing(redis, make_server):
     server = make_server(flags=["--lifecycle-day", "1s"]).start()
     s3, arn = server.client(), add_target(server, "index", "--redis", redis.start().address, "--key", "index")["arn"]
     s3.create_bucket(Bucket="lake")
-    configure(s3, "lake", rule(arn, "s3:ObjectCreated:*", "s3:LifecycleExpiration:*"))
+    configure(s3, "lake", rule(arn, "s3:ObjectCreated:*", "s3:LifecycleExpiration:*", "s3:ObjectAccessed:*"))
     s3.put_object(Bucket="lake", Key="old", Body=b"1")
-    eventually(lambda: "lake/old" in redis.hash("index"))
+    written = eventually(lambda: redis.hash("index"))
+    for _ in range(50):
+        s3.get_object(Bucket="lake", Key="old")["Body"].read()
+        assert redis.hash("index") == written
     s3.put_bucket_lifecycle_configuration(Bucket="lake", LifecycleConfiguration={"Rules": [
         {"Status": "Enabled", "Filter": {}, "Expiration": {"Days": 1}}]})
     eventually(lambda: not redis.hash("index"))
@@ -200,6 +203,8 @@ def exercise(server, redis, mc):
         record = eventually(lambda: redis.records("log")[len(hashes):])[0]
         field = f"{arguments['Bucket']}/{arguments['Key']}"
         wanted = None if record["eventName"] == "s3:ObjectRemoved:Delete" else record["eventName"]
+        if wanted == "s3:ObjectAccessed:Get":
+            wanted = "s3:ObjectCreated:PutTagging"
         eventually(lambda: redis.hash("index").get(field, {"Records": [{}]})["Records"][0].get("eventName") == wanted)
         hashes.append(redis.hash("index"))
         return result
@@ -208,8 +213,9 @@ def exercise(server, redis, mc):
         s3.create_bucket(Bucket=bucket)
         if bucket == "versioned":
             s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
-        for name in ("log", "index"):
-            subprocess.run([mc, "event", "add", f"store/{bucket}", f"arn:minio:sqs:us-east-1:{name}:redis"], check=True,
+        for name, events in (("log", "put,delete,get"), ("index", "put,delete")):
+            arn = f"arn:minio:sqs:us-east-1:{name}:redis"
+            subprocess.run([mc, "event", "add", f"store/{bucket}", arn, "--event", events], check=True,
                            env={"HOME": str(server.root), "MC_HOST_store": alias}, stdout=subprocess.DEVNULL)
         first, parts = {"Bucket": bucket, "Key": "dir/a b+ü.csv"}, {"Bucket": bucket, "Key": "parts"}
         run(s3.put_object, **first, Body=b"12345", ContentType="text/csv", Metadata={"job-id": "7"})

@@ -21,7 +21,8 @@ BrokerConnection::Deadline redis_deadline() { return std::chrono::steady_clock::
 
 bool is_log(const Target& target) { return target.format == kRedisAccessFormat; }
 
-/// The command that MinIO sends for an event. An audit record is stored as it is.
+/// The command that MinIO sends for an event. An audit record is stored as it is. Empty for a read in a hash: reads
+/// are not ordered with changes, so one could bring back the field of a deleted object.
 std::string command_for(const Target& target, const Message& message) {
   namespace json = boost::json;
   boost::system::error_code malformed;
@@ -36,6 +37,7 @@ std::string command_for(const Target& target, const Message& message) {
     value = json::serialize(entry);
   } else if (records != nullptr) {
     const std::string_view name = records->at(0).at("eventName").as_string();
+    if (name.starts_with("s3:ObjectAccessed:")) return {};
     if (name.ends_with("ObjectRemoved:Delete") || name.ends_with("LifecycleExpiration:Delete")) {
       return redis_command({"HDEL", target.key, message.key});
     }
@@ -64,12 +66,17 @@ Result<> RedisProducer::deliver(std::span<Message> messages) {
   // Redis closes idle connections if it has a `timeout`. That is no failure of the target.
   if (!connection_ || !connection_->is_idle()) TRY(connect());
   std::string commands;
-  for (const Message& message : messages) commands += command_for(target_, message);
+  for (Message& message : messages) {
+    const std::string command = command_for(target_, message);
+    message.confirmed = command.empty();
+    commands += command;
+  }
   if (aborted_) return Errc::cancelled;
   const auto deadline = redis_deadline();
   TRY(connection_->write(commands, deadline));
   Result<> outcome;
   for (Message& message : messages) {
+    if (message.confirmed) continue;
     TRY_LET(const RedisReply reply, read_reply(deadline));
     message.confirmed = reply.kind == RedisReply::Kind::integer;
     if (!message.confirmed && outcome) outcome = rejection(reply);
