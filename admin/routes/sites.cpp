@@ -109,6 +109,12 @@ Task<json::object> add_site(const RouteRequest& request, const replication::Serv
   json::array warnings;
   warn_if_plain(add.site, warnings);
   warn_if_plain(membership.own(), warnings);
+  const Member* const added = membership.set.find(std::string_view(add.site.name));
+  if (added != nullptr && !added->forwards && std::ranges::any_of(membership.set.members, &Member::forwards)) {
+    warnings.emplace_back(
+        "This set uses forwarding, but the new site does not. Before it joins a load balancer, run: firn site set " +
+        add.site.name + " --forward on");
+  }
   json::object result = member_json(add.site, std::move(warnings));
   result["own_name"] = membership.own().name;
   co_return result;

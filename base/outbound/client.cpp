@@ -268,6 +268,8 @@ Task<std::unique_ptr<Download>> Client::exchange(Request request, std::optional<
   co_return co_await state.await_response(std::move(response));
 }
 
+bool Client::has_dead_connection() const { return state_->loop->is_last_connection_closed(); }
+
 void Client::close() {
   state_->connections.close();
   state_->resolver.close();

@@ -177,8 +177,7 @@ void Transfer::set_connection(const std::string& address) {
   set(CURLOPT_NOSIGNAL, 1L);
   // libcurl sends any request again, unasked, if a reused connection closes without a response.
   const bool is_exchange = streaming_.request() && streaming_.response;
-  const bool reuses = is_exchange ? !loop_.is_last_connection_closed() : request_.idempotent;
-  set(CURLOPT_FRESH_CONNECT, reuses ? 0L : 1L);
+  set(CURLOPT_FRESH_CONNECT, request_.idempotent || is_exchange ? 0L : 1L);
 }
 
 void Transfer::set_trust() {

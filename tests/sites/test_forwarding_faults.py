@@ -105,6 +105,8 @@ def test_writes_succeed_at_once_after_a_restart_of_the_writer(start_sites):
     assert wire.put("/lake/key", b"first").status == 200
     assert sites.east.server.stop() == 0
     sites.east.server.start()
+    # An early error leaves no new connection in the pool.
+    assert wire.put("/missing/key", bytes(8 * MIB)).code == "NoSuchBucket"
     assert wire.put("/lake/key", b"second").status == 200
 
 
@@ -114,6 +116,9 @@ def test_a_site_that_leaves_its_set_attracts_no_client(start_sites):
     east.firn.text("site", "remove", "west")
     eventually(lambda: west.status()["removed"])
     assert "removed" in west.server.wire().get("/lake/key").text("Message")
+    assert "--forward on" in east.admin_for(west).text(*east.add_words(west), "--site-ca-file", sites.authority.file)
+    east.firn.text("site", "remove", "west")
+    eventually(lambda: west.status()["removed"])
     west.firn.text("site", "remove", "west")
     for path in ("/firn/health/writer", "/firn/health/writer?bucket=lake"):
         assert [site.server.health(path) for site in (east, west)] == [200, 503]

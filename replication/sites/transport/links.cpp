@@ -79,7 +79,10 @@ Result<Links::Lease> Links::acquire(const Member& peer, Traffic traffic) {
   const Link::Time oldest = SteadyClock::now() - kIdleLifetime;
   std::erase_if(idle_, [oldest](const auto& link) { return link->idle_since_ < oldest; });
   const auto found = std::find_if(idle_.rbegin(), idle_.rend(), [&](const auto& link) {
-    return is_same_kind(link) && link->url_ == peer.url && link->ca_pem_ == peer.ca_pem;
+    if (!is_same_kind(link) || link->url_ != peer.url || link->ca_pem_ != peer.ca_pem) return false;
+    if (!link->client_.has_dead_connection()) return true;
+    link->idle_since_ = {};  // The next call drops it.
+    return false;
   });
   if (found != idle_.rend()) {
     busy_.push_back(*found);

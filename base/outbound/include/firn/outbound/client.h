@@ -136,6 +136,10 @@ class Client {
   Task<std::unique_ptr<Download>> exchange(Request request, std::optional<std::uint64_t> length_bytes,
                                            BodyProducer& body);
 
+  /// Whether the server has closed the connection of the last call. An `exchange` would fail on it, so use a new
+  /// client.
+  bool has_dead_connection() const;
+
   /// Aborts the calls under way. Later ones fail with Errc::cancelled.
   void close();
 
