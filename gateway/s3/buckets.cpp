@@ -247,7 +247,7 @@ Task<Reply> get_bucket_location(Request& request) {
   Reply reply = xml_reply(std::move(xml));
   if (has_minio_dialect(request)) reply.add(std::string(metadata::kDialectHeader), "minio");
   const KnownBucket* const known = request.access->buckets().loaded(request.bucket);
-  if (known != nullptr && known->settings && known->settings->find(metadata::kDeltaProtectionKey) != nullptr) {
+  if (known != nullptr && known->settings && known->settings->find(metadata::kDeltaProtectionSetting) != nullptr) {
     reply.add(std::string(metadata::kDeltaProtectionHeader), "protect");
   }
   co_return reply;

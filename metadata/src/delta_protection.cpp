@@ -30,7 +30,7 @@ Task<> set_delta_protection(Client& client, BucketId bucket, bool is_on) {
   ChangeEntries command{.scope = bucket};
   command.changes.push_back({.action = is_on ? EntryChange::Action::put : EntryChange::Action::remove,
                              .kind = std::string(kSettingKind),
-                             .key = std::string(kDeltaProtectionKey),
+                             .key = std::string(kDeltaProtectionSetting),
                              .value = is_on ? encode_value(StoredDeltaProtection{}) : std::string()});
   CO_TRY(co_await change_entries(client, std::move(command)));
   co_return Unit{};

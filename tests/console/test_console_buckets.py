@@ -152,6 +152,12 @@ def test_each_setting_is_saved_and_takes_effect(make_server, open_console, tmp_p
     submit(page, "Save")
     assert Firn(server).json("quota", "show", bucket)["quota_bytes"] == 1536
 
+    press(page, "button", "Edit delta protection")
+    page.get_by_role("radio", name="Protect").check()
+    submit(page, "Save")
+    expect(panel(page, "Delta protection")).to_contain_text("Protected")
+    assert Firn(server).json("bucket", "show", bucket)["delta"] == "protect"
+
     press(page, "button", "Edit tags")
     press(page, "button", "Add tag")
     type_into(page, "Tag 1 key", "team")

@@ -18,7 +18,7 @@ namespace {
 constexpr auto kTableMarks = std::to_array<std::string_view>({"_delta_log/0", ".hoodie/hoodie.properties"});
 
 Result<bool> has_delta_protection(const Reader& state, BucketId bucket) {
-  TRY_LET(const auto entry, kEntryRows.get<Entry>(state, bucket, entry_suffix(kSettingKind, kDeltaProtectionKey)));
+  TRY_LET(const auto entry, kEntryRows.get<Entry>(state, bucket, entry_suffix(kSettingKind, kDeltaProtectionSetting)));
   return entry.has_value();
 }
 
@@ -78,7 +78,8 @@ Result<SparedFolders> read_spared_folders(const Reader& state, const FindSparedF
 
 }  // namespace
 
-extern const QueryType kFindSparedFolders = query_type<read_spared_folders>(kLevelOfDeltaProtection, Snapshot::yes);
+static_assert(kLevelOfDeltaProtection == 5);
+extern const QueryType kFindSparedFolders = query_type<read_spared_folders>(5, Snapshot::yes);
 
 Result<> check_log_entry_is_kept(const Context& context, BucketId bucket, std::string_view key, const Object& current,
                                  const Object& next) {

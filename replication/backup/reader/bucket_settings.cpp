@@ -24,8 +24,8 @@ using metadata::InitialEntry;
 
 /// The owner and the ACL name accounts of the former store, and a quota could stop the restore.
 constexpr auto kInitialSettings =
-    std::to_array<std::string_view>({"cors", metadata::kDeltaProtectionKey, metadata::kDialectKey, "ownershipControls",
-                                     "policy", "publicAccessBlock", "tagging"});
+    std::to_array<std::string_view>({"cors", metadata::kDeltaProtectionSetting, metadata::kDialectKey,
+                                     "ownershipControls", "policy", "publicAccessBlock", "tagging"});
 constexpr std::string_view kEncryptionSetting = "encryption";
 
 bool is_initial(const InitialEntry& entry) {

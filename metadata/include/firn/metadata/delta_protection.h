@@ -11,11 +11,11 @@
 /// `firn bucket set --delta protect`: docs/tables/delta.md.
 namespace firn::metadata {
 
-/// The bucket's entry (kSettingKind, kDeltaProtectionKey). An unprotected bucket has none.
+/// The bucket's entry (kSettingKind, kDeltaProtectionSetting). An unprotected bucket has none.
 struct StoredDeltaProtection {
   bool is_on = true;
 };
-inline constexpr std::string_view kDeltaProtectionKey = "deltaProtection";
+inline constexpr std::string_view kDeltaProtectionSetting = "deltaProtection";
 /// Below this level the entry, which another site may have sent, has no effect.
 inline constexpr std::uint32_t kLevelOfDeltaProtection = 5;
 
