@@ -180,8 +180,8 @@ inline constexpr auto kS3Errors = std::to_array<S3ErrorRow>({
     {Errc::kms_unavailable, 503, "ServiceUnavailable", "The encryption key is unavailable. Try again."},
     {Errc::no_such_kms_key, 400, "KMS.NotFoundException", "The KMS key does not exist."},
     {Errc::delta_log_entry_exists, 412, "PreconditionFailed",
-     "Another writer has committed this version of the Delta table. The bucket's setting `--delta protect` keeps that "
-     "commit. Run the statement again."},
+     "This version of the Delta table is already committed, and --delta protect keeps it. If another writer was "
+     "faster, run the statement again."},
 });
 
 /// Whether every Errc has its row, at its own number.

@@ -148,8 +148,7 @@ class Examination {
     CO_TRY_LET(const auto found, co_await metadata::find_spared_folders(store_.metadata(), std::move(query)));
     if (found.spares(0)) {
       findings_.spared.insert(table.location.substr(0, *found.folders.front().length));
-    } else if (!found.is_protected || table.format == "Iceberg") {
-      // In a protected bucket, a Delta or Hudi folder that is not spared holds only the remains of a dropped table.
+    } else {
       warn(rule, table);
     }
     co_return Unit{};

@@ -7,6 +7,7 @@
 
 #include "firn/base/try.h"
 #include "firn/lifecycle/table_advisor.h"
+#include "firn/metadata/delta_protection.h"
 
 namespace firn::lifecycle {
 
@@ -14,13 +15,19 @@ Task<TableWatch::Search> TableWatch::refresh(const metadata::Bucket& bucket, Tim
   constexpr int kRestFactor = 1000;  // A search is repeated after this multiple of its duration.
   CO_TRY_LET(const auto stored, co_await read_rules(services_.metadata, bucket.id));
   if (!stored) co_return Search();
+  const metadata::FindSparedFolders query{.bucket = bucket.id};
+  CO_TRY_LET(const auto delta, co_await metadata::find_spared_folders(services_.metadata, query));
   const TimePoint start = std::chrono::steady_clock::now();
   const Search last = searches_[bucket.id];
-  if (budget.count() < 0 || (last.rules == stored->fence.revision && start < last.due)) co_return last;
+  const bool is_unchanged = last.rules == stored->fence.revision && last.is_protected == delta.is_protected;
+  if (budget.count() < 0 || (is_unchanged && start < last.due)) co_return last;
   CO_TRY_LET(const TableFindings findings, co_await services_.tables.examine(bucket, stored->rules));
   const auto spent = std::chrono::steady_clock::now() - start, rest = kRestFactor * spent;
   budget -= spent;
-  Search search{stored->fence.revision, start + std::min<TimePoint::duration>(rest, std::chrono::hours(1)), {}};
+  Search search{stored->fence.revision,
+                start + std::min<TimePoint::duration>(rest, std::chrono::hours(1)),
+                {},
+                delta.is_protected};
   if (findings.endangered > 0) search.warning = findings.warnings.front();
   if (findings.endangered > 1) search.warning += fmt::format(" The bucket has {} such tables.", findings.endangered);
   co_return search;

@@ -24,6 +24,7 @@ class TableWatch {
     metadata::Revision rules = metadata::kAbsent;
     TimePoint due;
     std::string warning;
+    bool is_protected = false;
   };
 
   Task<Search> refresh(const metadata::Bucket& bucket, TimePoint::duration& budget);

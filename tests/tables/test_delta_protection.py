@@ -5,6 +5,7 @@ import pyarrow
 import pytest
 
 from harness import encryption, health, sigv4, versions
+from harness.bucket_backups import Backup
 from harness.firn import Firn
 from harness.identities import allow, error_code, make_user
 from harness.lifecycle_rules import SHORT_DAY, await_equal, keys_of, put_rules, rule
@@ -132,6 +133,35 @@ def test_old_versions_in_a_table_still_expire(lake):
         s3.put_object(Bucket=bucket, Key="t/_delta_log/_last_checkpoint", Body=body)
     put_rules(s3, bucket, rule("all", Expiration={"Days": 1}, NoncurrentVersionExpiration={"NoncurrentDays": 1}))
     await_equal(lambda: [row["IsLatest"] for row in s3.list_object_versions(Bucket=bucket)["Versions"]], [True, True])
+
+
+def test_the_remains_of_a_table_hide_no_warning(server, lake):
+    s3, bucket = lake
+    for key in ("old/_delta_log/", "old/metadata/00001-a.metadata.json"):
+        s3.put_object(Bucket=bucket, Key=key)
+    put_rules(s3, bucket, rule("all", Expiration={"Days": 3000}))
+    [warning] = Firn(server).json("lifecycle", "check", bucket)["warnings"]
+    assert f"s3://{bucket}/old/ " in warning
+
+
+def test_a_restore_replaces_a_log_but_not_under_an_expiry_rule(server, make_server):
+    backup = Backup(server, make_server("remote").start())
+    backup.put(ENTRY, b"first")
+    Firn(server).text("bucket", "set", backup.bucket, "--delta", "protect")
+    backup.add()
+    other = make_server("other").start()
+    backup.restore(other)
+    s3, entry = other.client(), {"Bucket": backup.bucket, "Key": ENTRY}
+    assert error_code(s3.put_object, **entry, Body=b"other") == REJECTED
+    s3.delete_object(**entry)
+    s3.put_object(**entry, Body=b"other")
+    put_rules(s3, backup.bucket, rule("all", Expiration={"Days": 30}))
+    refused = backup.firn(other).run("backup", "restore", backup.bucket, *backup.target, "--overwrite")
+    assert refused.returncode != 0
+    assert "Disable the rule" in refused.stdout + refused.stderr
+    s3.delete_bucket_lifecycle(Bucket=backup.bucket)
+    backup.restore(other, "--overwrite")
+    assert s3.get_object(**entry)["Body"].read() == b"first"
 
 
 def test_the_setting_has_its_own_right(server, lake):

@@ -134,7 +134,7 @@ Result<NewestVersion> import_version(Context& context, const ImportVersion& comm
   Change change{.kind = version.delete_marker ? Change::Kind::marker_added : Change::Kind::put,
                 .cause = import_cause()};
   if (command.is_restore) {
-    TRY(writer.add(command.key, version, std::move(current), std::move(change)));
+    TRY(writer.add_restored(command.key, version, std::move(current), std::move(change)));
   } else {
     TRY(writer.add_imported(command.key, version, std::move(current), command.source.is_null(), std::move(change)));
     store_receipt_of(context, command.bucket, command.key, version, command.source);

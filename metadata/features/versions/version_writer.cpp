@@ -55,6 +55,11 @@ Result<> VersionWriter::expect_writable() const {
 
 Result<> VersionWriter::add(std::string_view key, Object& version, std::optional<Object> current, Change change) {
   if (current) TRY(check_log_entry_is_kept(context_, bucket_, key, *current, version));
+  return add_restored(key, version, std::move(current), std::move(change));
+}
+
+Result<> VersionWriter::add_restored(std::string_view key, Object& version, std::optional<Object> current,
+                                     Change change) {
   TRY_LET(Displaced displaced, find_displaced(key, std::move(current), versioning_.state != State::enabled));
   if (!version.delete_marker && version.attributes.retention.mode == RetentionMode::none) {
     TRY_LET(version.attributes.retention, default_retention(versioning_.default_retention, context_.command_ms));

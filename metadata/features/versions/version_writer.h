@@ -33,6 +33,8 @@ class VersionWriter {
   /// Makes `version` the newest of its key, and gives it its id and the default retention. `current` is the key's
   /// current version. A null version replaces the key's previous null version.
   Result<> add(std::string_view key, Object& version, std::optional<Object> current, Change change);
+  /// The same, but it may replace a protected Delta log entry. A restore that kept one would mix two tables.
+  Result<> add_restored(std::string_view key, Object& version, std::optional<Object> current, Change change);
 
   /// Like `add`, for a version from another store. It gets no default retention, and its predecessor is noncurrent
   /// since `version.modified_ms`. In a versioned bucket `null_version` decides its kind of id, even if versioning is

@@ -12,6 +12,7 @@
 #include "firn/base/try.h"
 #include "firn/iceberg/qualified_name.h"
 #include "firn/lifecycle/rules.h"
+#include "firn/metadata/delta_protection.h"
 #include "firn/metadata/entry_value.h"
 #include "firn/metadata/sites.h"
 #include "reader/bucket_settings.h"
@@ -62,6 +63,7 @@ class Restore {
     CO_TRY(select_table());
     CO_TRY(co_await check_prefix());
     CO_TRY(co_await check_table_name());
+    CO_TRY(co_await check_no_expiry_of_protected_tables());
     CO_TRY(co_await open_bucket());
     TableRestorer tables(context_, catalog_, bucket_, is_new_bucket_);
     context_.report.state = "objects";
@@ -220,6 +222,26 @@ class Restore {
     if (is_new_bucket_) co_return Unit{};
     const RowVisitor restore = std::bind_front(&ObjectRestorer::restore_missing, &objects_);
     CO_TRY(co_await walk_table(context_, index, table, restore));
+    co_return Unit{};
+  }
+
+  /// Delta protection spares a table's files only once its log is there, and they arrive with their original times.
+  Task<> check_no_expiry_of_protected_tables() {
+    const auto bucket = co_await store_.metadata().find_bucket(request_.bucket);
+    if (table_ != nullptr || bucket.code() == Errc::no_such_bucket) co_return Unit{};
+    if (!bucket) co_return bucket.error();
+    const metadata::FindSparedFolders query{.bucket = bucket->id};
+    CO_TRY_LET(const auto found, co_await metadata::find_spared_folders(store_.metadata(), query));
+    CO_TRY_LET(const auto stored, co_await lifecycle::read_rules(store_.metadata(), bucket->id));
+    if (!found.is_protected || !stored) co_return Unit{};
+    for (const lifecycle::Rule& rule : stored->rules.rules) {
+      const std::string prefix = rule.filter.prefix.value_or("");
+      const bool overlaps = prefix.starts_with(request_.prefix) || request_.prefix.starts_with(prefix);
+      if (!rule.enabled || !overlaps || !(rule.expiration_days || rule.expiration_date_ms)) continue;
+      co_return denial("the lifecycle rule \"" + rule.id +
+                       "\" could expire the files of a Delta or Hudi table before its log is restored. Disable the "
+                       "rule until the restore has finished");
+    }
     co_return Unit{};
   }
 
