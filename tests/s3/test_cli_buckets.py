@@ -50,7 +50,7 @@ def test_create_applies_its_options(firn, s3, flag):
 
 def test_show_follows_the_settings(firn, s3, bucket):
     plain = {"bucket": bucket, "region": "us-east-1", "versioning": "Off", "object_lock": False, "encryption": "Off",
-             "public_policy": False, "lifecycle_rules": 0, "dialect": "aws"}
+             "public_policy": False, "lifecycle_rules": 0, "dialect": "aws", "delta": "off"}
     assert firn.json("bucket", "show", bucket) == plain
     s3.put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Suspended"})
     s3.put_bucket_lifecycle_configuration(Bucket=bucket, LifecycleConfiguration={"Rules": [
