@@ -52,6 +52,17 @@ struct Removal {
   }
 };
 
+/// Further sentences for a report: the files that stay whatever their age, and the branches that lose rows too.
+std::string describe_exceptions(const ExpiredFiles& expired, const std::vector<std::string>& branches) {
+  std::string text;
+  std::uint64_t kept = 0;
+  for (const auto& [reason, count] : expired.skipped) kept += count;
+  if (kept > 0) text += fmt::format(" Skips {}.", counted(kept, "file"));
+  if (expired.by_partition.empty()) return text;
+  for (const std::string& name : branches) text += fmt::format(" The staging branch {} moves with main.", name);
+  return text;
+}
+
 class RetentionRun {
  public:
   RetentionRun(const TableJob& job, const RetentionOptions& options, CompactionOptions commits)
@@ -66,6 +77,7 @@ class RetentionRun {
     CO_TRY(done);
     report_.changed = removed_.files > 0;
     report_.reason = removed_.describe(job_.dry_run ? "Would remove" : "Removed", expired_);
+    report_.reason += exceptions_;
     if (!delay_.empty()) report_.reason = report_.changed ? report_.reason + " " + delay_ : delay_;
     if (!context_.warning.empty()) report_.reason += " " + context_.warning;
     report_.skipped = expired_.skipped;
@@ -86,6 +98,7 @@ class RetentionRun {
       CO_TRY_LET(view_, co_await inventory_.refresh());
       chosen_at_ = job_.clock.now_unix_ms();
       CO_TRY_LET(expired_, co_await find_expired_files(inventory_, *view_, options_.rule.value(), chosen_at_));
+      exceptions_ = describe_exceptions(expired_, staging_branches(view_->table()));
       if (job_.dry_run) {
         removed_ = Removal::of(expired_);
         if (removed_.files > 0) context_.warning = fast_forward_warning(view_->table(), true);
@@ -190,6 +203,7 @@ class RetentionRun {
   UnixMs chosen_at_ = 0;
   ExpiredFiles expired_;  // Of `view_`.
   Removal removed_;
+  std::string exceptions_;
   std::string delay_;  // Why some expired files stay for now.
 };
 
@@ -227,7 +241,8 @@ Task<json::object> preview_row_retention(const TableJob& job, const RowRetention
   CO_TRY_LET(const auto view, co_await inventory.refresh());
   CO_TRY_LET(const auto expired, co_await find_expired_files(inventory, *view, rule, job.clock.now_unix_ms()));
   const auto removal = compaction::Removal::of(expired);
-  json::object preview{{"reason", removal.describe("The first run removes", expired)},
+  const std::string exceptions = compaction::describe_exceptions(expired, compaction::staging_branches(view->table()));
+  json::object preview{{"reason", removal.describe("The first run removes", expired) + exceptions},
                        {"column", expired.column},
                        {"cutoff_unix_ms", expired.cutoff_ms},
                        {"partitions", removal.partitions},

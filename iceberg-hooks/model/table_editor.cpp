@@ -357,9 +357,10 @@ Result<> TableEditor::add_snapshot(const json::object& update) {
   const std::int64_t id = number(snapshot, "snapshot-id");
   if (has_snapshot(id) || removed_.contains(id)) return invalid("Snapshot already exists for id: {}", id);
   TRY(assign_sequence_and_rows(snapshot));
-  // A compaction that is not dated before its child would hide the child from time travel.
+  // A compaction or a removal of rows that is not dated before its child would hide the child from time travel.
   const HistoryItem* const parent = unedited_.find_snapshot(optional_number(snapshot, "parent-snapshot-id"));
-  if (parent && is_own_compaction(parent->as_object()) && !is_future(time_after(parent->time()), now_)) {
+  const bool follows_job = parent && (is_own_compaction(parent->as_object()) || is_own_retention(parent->as_object()));
+  if (follows_job && !is_future(time_after(parent->time()), now_)) {
     snapshot["timestamp-ms"] = std::max(number(snapshot, "timestamp-ms"), time_after(parent->time()));
   }
   if (!is_by_job_ || !is_own_compaction(snapshot)) TRY(check_time(table_, snapshot, now_));

@@ -70,6 +70,30 @@ def test_the_policy_is_previewed_until_it_is_forced(server, warehouse):
     assert admin.retain(name)["outcome"] == "unchanged" and table.ids() == [0, 1, 60]
 
 
+def test_the_removal_and_its_rollback_name_the_branch_that_lost_rows(server, warehouse):
+    table, firn = retained(server, warehouse), Firn(server)
+    table.append(aged(1, 50) + [{"id": 0}])
+    table.set_ref("audit", "branch", table.snapshot()["snapshot-id"])
+    table.append(aged(2), branch="audit")
+    table.set_ref("main", "branch", before := table.snapshot("audit")["snapshot-id"])
+    assert TableAdmin(server).retain(table.full_name)["reason"].endswith(
+        "Skips 1 file. The staging branch audit moves with main."
+    )
+    shown = firn.run("table", "rollback", table.full_name, "--to-snapshot", before).stdout
+    assert "removes the rows again" in shown
+    assert "The branch audit still lacks" in shown
+
+
+def test_a_writer_whose_clock_is_behind_is_dated_after_a_removal(server, warehouse):
+    table = retained(server, warehouse)
+    with backdated(table, 20):
+        table.append(aged(1, 50))
+        TableAdmin(server).retain(table.full_name)
+        table.append(aged(2))
+    _, removal, appended = (snapshot["timestamp-ms"] for snapshot in table.refresh().metadata["snapshots"])
+    assert appended > removal
+
+
 def test_a_setting_that_names_no_single_time_partition_is_rejected(server, warehouse):
     table, admin = TimedTable(server, warehouse).create_timed("region"), TableAdmin(server)
 

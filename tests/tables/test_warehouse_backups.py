@@ -66,7 +66,8 @@ def test_an_empty_server_gets_the_tables_with_their_history_policies_and_guard(b
 
     assert "another state" in backup.restore(empty, code=3)["differences"][0]["reason"]
     assert ids_in(empty, backup.bucket) == [1, 2, 3]
-    backup.restore(empty, "--overwrite")
+    backup.firn(empty).text("table", "policy", table.full_name, "--retain-rows", "9d", "--force")
+    assert "removes restored rows again" in str(backup.restore(empty, "--overwrite"))
     assert ids_in(empty, backup.bucket) == [1, 2, 3, 4, 5, 6]
 
 

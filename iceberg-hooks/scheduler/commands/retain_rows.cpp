@@ -63,6 +63,11 @@ bool TableCommands::sets_row_retention(Settings changes) {
   return change && change->action == RetentionChange::Action::set;
 }
 
+bool TableCommands::has_row_retention(std::string_view stored) {
+  const Result<Policy> policy = decode_policy(stored);
+  return policy && row_retention(*policy);
+}
+
 Result<> check_retention_level(const SchedulerContext& context) {
   if (context.metadata.applied_feature_level() >= kLevelOfRowRetention) return Unit{};
   return client_error(Errc::feature_level_required, "Row retention needs feature level 5. Run `firn raise-level`.");

@@ -106,6 +106,11 @@ Task<> TableRestorer::register_table(const PointTable& table) {
                                    {.reason = fmt::format("the table {} exists in another state", name_of(table))});
     co_return Unit{};
   }
+  if (existing && iceberg::TableCommands::has_row_retention(existing->policy)) {
+    context_.note(fmt::format(
+        "The table {} has row retention, which removes restored rows again. See `firn table policy --retain-rows off`.",
+        name_of(table)));
+  }
   metadata::ConfigureTable settings{.bucket = caller_.warehouse.id,
                                     .id = existing ? existing->id : metadata::TableId()};
   CO_TRY_LET(settings.policy, iceberg::TableCommands::restorable_policy(table.policy));

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "firn/base/numbers.h"
 #include "firn/base/time_formats.h"
@@ -165,6 +166,25 @@ boost::json::array commits_only_in(const Json& metadata, std::optional<std::int6
   return take_lineage(snapshots, from);
 }
 
+/// A rollback moves only `main`, and does not change the table's policy.
+boost::json::array warn_of_row_retention(const Json& metadata, const boost::json::array& undone) {
+  constexpr std::string_view kMovedBranch = "firn.staging-branch.";
+  const SnapshotsById snapshots = snapshots_by_id(metadata);
+  std::set<std::string> warnings;
+  for (const boost::json::value& row : undone) {
+    const Json summary = object_at(*snapshots.at(row.at("snapshot_id").as_int64()), "summary");
+    if (text_at(summary, "firn.job") != "retain") continue;
+    warnings.emplace("Row retention removes the rows again, unless you turn it off with --retain-rows off.");
+    for (const auto& member : summary) {
+      const std::string_view key = member.key();
+      if (!key.starts_with(kMovedBranch)) continue;
+      warnings.insert(fmt::format("The branch {} still lacks the removed rows. Create it again before you publish it.",
+                                  key.substr(kMovedBranch.size())));
+    }
+  }
+  return {warnings.begin(), warnings.end()};
+}
+
 /// The requirements reject the commit if a writer has moved `main`, or the name has passed to another table.
 Json rollback_commit(const Json& metadata, const boost::json::value& snapshot_id) {
   Json update = object_at(object_at(metadata, "refs"), "main");  // Keeps the branch's retention settings.
@@ -201,11 +221,15 @@ Result<Json> request_rollback(const Arguments& arguments, const Environment& env
     const auto committed = table.call("POST", {}, rollback_commit(metadata, snapshot.at("snapshot_id")));
     if (!committed) return explain_failed_rollback(committed.error());
   }
-  return Json{{"table", arguments.text("TABLE")},
+  const boost::json::array undone = commits_only_in(metadata, current, id);
+  Json result{{"table", arguments.text("TABLE")},
               {"rolled_back", commits},
               {"snapshot", snapshot},
-              {"undone", commits_only_in(metadata, current, id)},
+              {"undone", undone},
               {"restored", commits_only_in(metadata, id, current)}};
+  if (auto warnings = warn_of_row_retention(metadata, undone); !warnings.empty())
+    result["warnings"] = std::move(warnings);
+  return result;
 }
 
 Report render_rollback(const Json& result, const Arguments&) {
@@ -221,8 +245,9 @@ Report render_rollback(const Json& result, const Arguments&) {
     return fmt::format("That {} {}:\n\n{}\n", verb, format_count(rows.size(), "commit"),
                        format_snapshots(rows, kUndoneRowsMax));
   };
-  const std::string out = fmt::format("{} {} rolled back to {}. {}{}", table, done ? "was" : "would be", target,
-                                      listed("undoes", undone), listed("restores", restored));
+  std::string out = fmt::format("{} {} rolled back to {}. {}{}", table, done ? "was" : "would be", target,
+                                listed("undoes", undone), listed("restores", restored));
+  for (const auto& warning : array_at(result, "warnings")) out += "Warning: " + printable(warning.as_string()) + "\n";
   if (!done) return {out + "Nothing was changed. Add --force to roll back.\n", ExitCode::failure};
   return {undone.empty() ? out : out + "The undone snapshots and their files stay until they expire.\n"};
 }

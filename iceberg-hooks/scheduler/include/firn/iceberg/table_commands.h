@@ -90,6 +90,8 @@ class TableCommands {
   Task<Json> policy(std::string target, Settings changes, MayDelete may_delete, MayDelete may_delete_versions = {});
   /// Whether these changes would let Firn remove rows.
   static bool sets_row_retention(Settings changes);
+  /// False also for a stored policy that cannot be decoded.
+  static bool has_row_retention(std::string_view stored);
   /// A stored policy from a backup, without its cold tier and row retention. Empty if no setting is left.
   /// Errc::corrupt.
   static Result<std::string> restorable_policy(std::string_view stored);
