@@ -182,7 +182,8 @@ boost::json::array warn_of_row_retention(const Json& metadata, const boost::json
                                   key.substr(kMovedBranch.size())));
     }
   }
-  return {warnings.begin(), warnings.end()};
+  boost::json::array list(warnings.begin(), warnings.end());
+  return list;
 }
 
 /// The requirements reject the commit if a writer has moved `main`, or the name has passed to another table.
