@@ -37,7 +37,7 @@ std::string command_for(const Target& target, const Message& message) {
     value = json::serialize(entry);
   } else if (records != nullptr) {
     const std::string_view name = records->at(0).at("eventName").as_string();
-    if (name.starts_with("s3:ObjectAccessed:")) return {};
+    if (name.find("ObjectAccessed:") != std::string_view::npos) return {};
     if (name.ends_with("ObjectRemoved:Delete") || name.ends_with("LifecycleExpiration:Delete")) {
       return redis_command({"HDEL", target.key, message.key});
     }
