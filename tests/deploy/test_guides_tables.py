@@ -170,7 +170,9 @@ def test_free_space(start_server, tmp_path):
         visits.append([{"id": key, "visit_date": (now() - key % 3 * 500 * DAY).date()} for key in range(3000)])
         guide.run("Remove old rows", count=1, fails=True)
         guide.run("Remove old rows")
-        wait_for(lambda: len(visits.ids()) == 1000)
+        # Polling the catalog would look like a writer that has loaded the table, for which the job waits.
+        wait_for(lambda: "Removed 2000 rows" in guide.shell("firn table history lake/db.visits"), 120)
+        assert len(visits.ids()) == 1000
 
         guide.shell("firn table drop lake/scratch.import --purge --force")
         wait_for(lambda: s3.list_objects_v2(Bucket="lake", Prefix="scratch/")["KeyCount"] == 0)
