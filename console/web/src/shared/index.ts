@@ -1,4 +1,5 @@
 // Everything that the pages share.
+export * from "./api/allowed";
 export * from "./api/clients";
 export { ApiError, errorMessage, isDenied, isNotFound } from "./api/errors";
 export * from "./api/reachable";
