@@ -1,18 +1,12 @@
 #include "route_rights.h"
 
+#include <utility>
+
 #include "firn/base/try.h"
 #include "firn/gateway/table_files.h"
+#include "firn/gateway/table_targets.h"
 
 namespace firn::server {
-namespace {
-
-Task<> check_itself(gateway::Access& access, std::string_view action, const iceberg::QualifiedName& target) {
-  const std::string name = gateway::resource_name(target.name);
-  const gateway::Resource resource{.bucket = target.scope, .name = name};
-  co_return co_await access.check(action, resource);
-}
-
-}  // namespace
 
 Task<> check_resource(const RouteRequest& request, RouteResource resource) {
   if (resource == RouteResource::server || resource == RouteResource::handler) co_return Unit{};
@@ -23,24 +17,11 @@ Task<> check_resource(const RouteRequest& request, RouteResource resource) {
     CO_TRY_LET(named, iceberg::parse_target(request.http.parameter("target")));
     if (request.http.method != "GET") co_return co_await check_whole(*request.http.access, request.action, named);
   }
-  co_return co_await check_itself(*request.http.access, request.action, named);
-}
-
-std::vector<std::string> prefixes_within(const metadata::TableName& parent, bool of_tables) {
-  if (!parent.name.empty()) return {};
-  if (parent.levels.empty()) return {of_tables ? "table/" : "namespace/"};
-  const std::string name = gateway::resource_name(parent), tables = "table" + name.substr(name.find('/'));
-  if (!of_tables) return {name + '.'};
-  return {tables + '/', tables + '.'};
+  co_return co_await gateway::check_target(*request.http.access, request.action, named.scope, named.name);
 }
 
 Task<> check_whole(gateway::Access& access, std::string_view action, iceberg::QualifiedName target) {
-  CO_TRY(co_await check_itself(access, action, target));
-  for (const std::string& prefix : prefixes_within(target.name, true)) {
-    const gateway::Resource tables{.bucket = target.scope, .name = prefix, .all_below = true};
-    CO_TRY(co_await access.check(action, tables));
-  }
-  co_return Unit{};
+  return gateway::check_whole_target(access, action, std::move(target.scope), std::move(target.name));
 }
 
 Task<> check_part_of(const RouteRequest& request, std::string bucket) {

@@ -4,7 +4,6 @@
 #include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "firn/iceberg/qualified_name.h"
 #include "route.h"
@@ -22,9 +21,6 @@ enum class RouteResource : std::uint8_t {
 };
 
 Task<> check_resource(const RouteRequest& request, RouteResource resource);
-
-/// The prefixes of the resource names of all tables, or of all namespaces, in a namespace or warehouse.
-std::vector<std::string> prefixes_within(const metadata::TableName& parent, bool of_tables);
 
 /// The action on the target, and on every table that is or could be in it.
 Task<> check_whole(gateway::Access& access, std::string_view action, iceberg::QualifiedName target);

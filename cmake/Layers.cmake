@@ -27,7 +27,7 @@ set(ALLOW_federation         identity outbound policy)
 set(ALLOW_ldap               identity jobs outbound)
 set(ALLOW_iam_api            gateway identity ldap policy)
 set(ALLOW_minio_admin        config gateway identity ldap lifecycle_rules metadata_client objects policy push_rules)
-set(ALLOW_console            federation gateway iam_api identity ldap metadata_client)
+set(ALLOW_console            federation gateway iam_api identity ldap metadata_client policy)
 set(ALLOW_kms                jobs metadata_client objects outbound)
 set(ALLOW_audit              event_rules events gateway)
 

@@ -16,12 +16,18 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp PROPE
 firn_library(console
   SOURCES
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_files.cpp
+    server/allowed.cpp
+    server/allowed.h
     server/embedded_files.h
     server/files.cpp
     server/files.h
     server/handler.cpp
+    server/needs.cpp
+    server/needs.h
     server/oidc_sign_in.cpp
     server/oidc_sign_in.h
+    server/own_keys.cpp
+    server/own_keys.h
     server/reach.cpp
     server/reach.h
     server/writers.cpp
@@ -30,7 +36,7 @@ firn_library(console
     server/include/firn/console/handler.h
   INCLUDE_DIR server/include
   PRIVATE_DIRS server
-  DEPS base federation gateway iam_api identity ldap metadata_client
+  DEPS base federation gateway iam_api identity ldap metadata_client policy
   LINKS Boost::json
   PCH_FROM services)
 

@@ -203,6 +203,7 @@ firn_library(gateway
     s3/request_buckets.h
     s3/request_reads.h
     s3/table_files.cpp
+    s3/table_targets.cpp
   HEADERS
     include/firn/gateway/admin.h
     include/firn/gateway/audit.h
@@ -225,6 +226,7 @@ firn_library(gateway
     include/firn/gateway/site_relay.h
     include/firn/gateway/system_tables.h
     include/firn/gateway/table_files.h
+    include/firn/gateway/table_targets.h
   DEPS base hash tls event_rules identity lifecycle_rules objects metadata_client minio_features policy push_rules
   LINKS OpenSSL::SSL OpenSSL::Crypto pugixml::pugixml ZLIB::ZLIB
   PUBLIC_LINKS Boost::json  # Public so that the tests match the precompiled headers.

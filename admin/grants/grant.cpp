@@ -15,11 +15,11 @@
 #include "firn/base/try.h"
 #include "firn/gateway/system_tables.h"
 #include "firn/gateway/table_files.h"
+#include "firn/gateway/table_targets.h"
 #include "firn/iceberg/metadata_file.h"
 #include "firn/objects/names.h"
 #include "firn/policy/scoped_actions.h"
 #include "identity_request.h"
-#include "route_rights.h"
 
 namespace firn::server {
 namespace {
@@ -144,7 +144,7 @@ void add_administration(json::array& statements, const GrantTarget& target) {
   }
   std::vector resources{gateway::table_arn(target.bucket, target.tables().name)};
   for (const bool of_tables : {false, true}) {
-    for (const std::string& prefix : prefixes_within(target.tables().name, of_tables)) {
+    for (const std::string& prefix : gateway::prefixes_within(target.tables().name, of_tables)) {
       resources.push_back(fmt::format("{}/{}*", gateway::table_arn(target.bucket, {}), prefix));
     }
   }

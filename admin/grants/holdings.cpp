@@ -2,6 +2,7 @@
 
 #include "firn/base/try.h"
 #include "firn/gateway/table_files.h"
+#include "firn/gateway/table_targets.h"
 #include "firn/policy/scoped_actions.h"
 #include "route_rights.h"
 
@@ -38,7 +39,7 @@ Task<> check_catalog_right(gateway::Access& access, const GrantTarget& target, c
     const gateway::Resource itself{.bucket = target.bucket, .name = name};
     CO_TRY(co_await access.check(right.action, itself));
   }
-  for (const std::string& prefix : prefixes_within(target.tables().name, right.on_tables)) {
+  for (const std::string& prefix : gateway::prefixes_within(target.tables().name, right.on_tables)) {
     const gateway::Resource all{.bucket = target.bucket, .name = prefix, .all_below = true};
     CO_TRY(co_await access.check(right.action, all));
   }

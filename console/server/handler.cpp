@@ -6,11 +6,14 @@
 #include <boost/json/value.hpp>
 #include <string_view>
 #include <utility>
+#include <vector>
 
+#include "allowed.h"
 #include "files.h"
 #include "firn/base/json_reader.h"
 #include "firn/iam_api/web_sign_in.h"
 #include "oidc_sign_in.h"
+#include "own_keys.h"
 #include "reach.h"
 #include "writers.h"
 
@@ -24,6 +27,7 @@ using gateway::ServiceResponse;
 
 /// Holds the longest object key with every byte escaped.
 constexpr std::size_t kBodyBytesMax = 8 * 1024;
+constexpr std::size_t kNeedsBytesMax = kNeedsMax * kBodyBytesMax;
 constexpr unsigned kNoContent = 204, kUnavailable = 503;
 
 /// The state that the routes share.
@@ -33,6 +37,7 @@ struct Console {
   std::string version, region;
   OidcSignIn oidc;
   ldap::Server* ldap;
+  OwnKeys own_keys;
 };
 
 Error invalid(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
@@ -42,11 +47,11 @@ ServiceResponse json_response(const json::object& body) {
 }
 
 /// A page of another origin cannot send this content type without a preflight, which never succeeds.
-Task<json::object> read_object(ConsoleRequest& request) {
+Task<json::object> read_object(ConsoleRequest& request, std::size_t bytes_max = kBodyBytesMax) {
   if (!request.header("Content-Type").starts_with("application/json")) {
     co_return invalid("The content type must be application/json.");
   }
-  CO_TRY_LET(const std::string text, co_await request.read_body(kBodyBytesMax));
+  CO_TRY_LET(const std::string text, co_await request.read_body(bytes_max));
   json::value body = parse_json(text);
   if (!body.is_object()) co_return invalid("The body must be a JSON object.");
   co_return std::move(body.get_object());
@@ -68,13 +73,15 @@ std::string_view display_name(const identity::Principal& principal) {
 }
 
 ServiceResponse session_response(const Console& console, ConsoleRequest& request, const ConsoleSession& session) {
+  const json::array key_actions = console.own_keys.usable_actions(request.access(), *session.principal);
   return json_response({{"name", display_name(*session.principal)},
                         {"arn", session.principal->arn},
                         {"account", session.principal->account},
                         {"expires_ms", session.expires_ms},
                         {"csrf_token", session.csrf_token},
                         {"s3_endpoint", request.s3_url()},
-                        {"pages", usable_pages(request.access(), session.principal->arn)},
+                        {"pages", usable_pages(request.access(), key_actions)},
+                        {"key_actions", key_actions},
                         {"region", console.region},
                         {"version", console.version}});
 }
@@ -171,8 +178,41 @@ Task<ServiceResponse> show_writers(Console& console, ConsoleRequest& request) {
 
 Task<ServiceResponse> show_reachable(Console& console, ConsoleRequest& request) {
   CO_TRY(co_await request.authenticate());
-  CO_TRY_LET(const json::object reachable, co_await find_reachable(console.metadata, request.access()));
+  CO_TRY_LET(const json::object reachable, co_await find_reachable(console.metadata, request));
   co_return json_response(reachable);
+}
+
+Task<ServiceResponse> show_allowed(Console& /*console*/, ConsoleRequest& request) {
+  CO_TRY(co_await request.authenticate());
+  CO_TRY_LET(const json::object body, co_await read_object(request, kNeedsBytesMax));
+  CO_TRY_LET(const std::vector<Need> needs, read_needs(body));
+  json::object verdicts;
+  json::array& rows = verdicts["allowed"].emplace_array();
+  for (const Need& need : needs) {
+    CO_TRY_LET(const bool allowed, co_await is_allowed(request.access(), need));
+    rows.emplace_back(allowed);
+  }
+  co_return json_response(verdicts);
+}
+
+Task<ServiceResponse> list_own_keys(Console& console, ConsoleRequest& request) {
+  CO_TRY_LET(const ConsoleSession session, co_await request.authenticate());
+  CO_TRY_LET(const json::object keys, co_await console.own_keys.list(request.access(), session.principal));
+  co_return json_response(keys);
+}
+
+Task<ServiceResponse> create_own_key(Console& console, ConsoleRequest& request) {
+  CO_TRY_LET(const ConsoleSession session, co_await request.authenticate());
+  CO_TRY_LET(const json::object body, co_await read_object(request));
+  CO_TRY_LET(const json::object key, co_await console.own_keys.create(request, session.principal, body));
+  co_return json_response(key);
+}
+
+Task<ServiceResponse> remove_own_key(Console& console, ConsoleRequest& request) {
+  CO_TRY_LET(const ConsoleSession session, co_await request.authenticate());
+  const std::string id(request.parameter("access_key"));
+  CO_TRY(co_await console.own_keys.remove(request.access(), session.principal, id));
+  co_return ServiceResponse{.status = kNoContent};
 }
 
 struct Route {
@@ -189,6 +229,10 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"POST", "/console/v1/share", "ConsoleShare", share},
     {"GET", "/console/v1/writers", "ConsoleGetWriters", show_writers},
     {"GET", "/console/v1/reachable", "ConsoleGetReachable", show_reachable},
+    {"POST", "/console/v1/allowed", "ConsoleGetAllowed", show_allowed},
+    {"GET", "/console/v1/keys", "ConsoleListKeys", list_own_keys},
+    {"POST", "/console/v1/keys", "ConsoleCreateKey", create_own_key},
+    {"DELETE", "/console/v1/keys", "ConsoleRemoveKey", remove_own_key},
 });
 
 class Handler final : public gateway::ConsoleHandler {
@@ -199,7 +243,8 @@ class Handler final : public gateway::ConsoleHandler {
                  std::move(options.version),
                  std::move(options.region),
                  OidcSignIn(directory, tokens, std::move(options.oidc)),
-                 options.ldap} {}
+                 options.ldap,
+                 OwnKeys(directory, options.own_keys)} {}
 
   Task<ServiceResponse> handle(ConsoleRequest& request) override {
     if (!request.raw_path().starts_with("/console/")) {

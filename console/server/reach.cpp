@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <limits>
-#include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
+#include "allowed.h"
 #include "firn/base/try.h"
 
 namespace firn::console {
@@ -16,6 +17,7 @@ constexpr std::size_t kReachableMax = 1000;
 
 /// Each page is useful with any of its actions.
 constexpr auto kPageActions = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"all-buckets", "s3:ListAllMyBuckets"},
     {"tiers", "firn:ListTiers"},
     {"sites", "firn:GetSiteStatus"},
     {"sites", "firn:ListReplicationTargets"},
@@ -28,42 +30,51 @@ constexpr auto kPageActions = std::to_array<std::pair<std::string_view, std::str
     {"explain", "firn:ExplainPolicy"},
 });
 
-Task<bool> allows_any(gateway::Access& access, std::span<const std::string_view> actions, gateway::Resource resource) {
-  for (const std::string_view action : actions) {
-    const Result<> allowed = co_await access.check(action, resource);
-    if (allowed) co_return true;
-    if (allowed.code() != Errc::access_denied) co_return allowed.error();
+/// Whether the caller has the right, and not only because everybody has it.
+Task<bool> has_own_right(gateway::ConsoleRequest& request, std::string_view action, gateway::Resource resource) {
+  CO_TRY_LET(const bool allowed, as_verdict(co_await request.access().check(action, resource)));
+  if (!allowed || !request.is_public(action, resource)) co_return allowed;
+  // Named by its ARN alone, the bucket takes no part in the decision with its policy and its ACL.
+  const std::string arn = "arn:aws:s3:::" + std::string(resource.bucket);
+  co_return request.access().check_policies(action, {.any_key = resource.any_key, .arn = arn}).has_value();
+}
+
+Task<bool> has_objects(gateway::ConsoleRequest& request, std::string_view bucket) {
+  for (const std::string_view action : {"s3:ListBucket", "s3:GetObject", "s3:PutObject"}) {
+    const gateway::Resource resource{.bucket = bucket, .any_key = action != "s3:ListBucket"};
+    CO_TRY_LET(const bool has_right, co_await has_own_right(request, action, resource));
+    if (has_right) co_return true;
   }
   co_return false;
 }
 
 }  // namespace
 
-boost::json::array usable_pages(const gateway::Access& access, std::string_view caller_arn) {
+boost::json::array usable_pages(const gateway::Access& access, const boost::json::array& key_actions) {
   boost::json::array pages;
   for (const auto& [page, action] : kPageActions) {
     const bool is_listed = !pages.empty() && pages.back().get_string() == page;
     if (!is_listed && access.check_policies(action, {})) pages.emplace_back(page);
   }
-  if (access.check_policies("iam:ListAccessKeys", {.arn = caller_arn})) pages.emplace_back("my-keys");
+  const auto lists = [](const boost::json::value& action) {
+    return action.get_string().find(":List") != std::string::npos;
+  };
+  if (std::ranges::any_of(key_actions, lists)) pages.emplace_back("my-keys");
+  if (access.check_policies("firn:ListTables", {.any_key = true})) pages.emplace_back("tables");
   if (access.check_policies("firn:ReviewAccess", {.any_key = true})) pages.emplace_back("table-access");
   return pages;
 }
 
-Task<boost::json::object> find_reachable(metadata::Client& metadata, gateway::Access& access) {
-  static constexpr auto kListing = std::to_array<std::string_view>({"s3:ListBucket"});
-  static constexpr auto kOnObjects = std::to_array<std::string_view>({"s3:GetObject", "s3:PutObject"});
-  static constexpr auto kOnWarehouse = std::to_array<std::string_view>({"s3tables:ListNamespaces"});
+Task<boost::json::object> find_reachable(metadata::Client& metadata, gateway::ConsoleRequest& request) {
   CO_TRY_LET(const auto all, co_await metadata.list_buckets({}, {}, std::numeric_limits<std::size_t>::max()));
   boost::json::array buckets, warehouses;
   for (const metadata::Bucket& bucket : all) {
     if (std::max(buckets.size(), warehouses.size()) == kReachableMax) break;
-    const gateway::Resource whole{.bucket = bucket.name}, any_object{.bucket = bucket.name, .any_key = true};
-    CO_TRY_LET(const bool lists, co_await allows_any(access, kListing, whole));
-    CO_TRY_LET(const bool has_objects, co_await allows_any(access, kOnObjects, any_object));
-    CO_TRY_LET(const bool has_tables, co_await allows_any(access, kOnWarehouse, whole));
+    const Need namespaces{.action = "s3tables:ListNamespaces", .bucket = bucket.name};
+    CO_TRY_LET(const bool has_tables, co_await is_allowed(request.access(), namespaces));
     if (has_tables) warehouses.emplace_back(bucket.name);
-    if (!lists && !has_objects) continue;
+    CO_TRY_LET(const bool is_own, co_await has_objects(request, bucket.name));
+    if (!is_own) continue;
     boost::json::object& row = buckets.emplace_back(boost::json::object()).get_object();
     row["name"] = bucket.name;
     row["created_ms"] = bucket.created_ms;

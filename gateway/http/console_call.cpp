@@ -11,6 +11,7 @@
 #include "firn/base/digest.h"
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
+#include "firn/gateway/explain.h"
 #include "firn/objects/names.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
@@ -102,6 +103,14 @@ std::string_view ConsoleCall::parameter(std::string_view name) const {
 }
 
 Access& ConsoleCall::access() { return *request_.access; }
+
+bool ConsoleCall::is_public(std::string_view action, const Resource& resource) const {
+  const KnownBucket* const bucket = request_.access->buckets().loaded(resource.bucket);
+  if (bucket == nullptr || bucket->access == nullptr) return false;
+  const Need need{action, resource};
+  const ConditionKeys keys(request_, request_.access->arrival(), need, nullptr, bucket->access->owner_account());
+  return explain_decision(nullptr, action, resource, bucket->access, keys).allowed;
+}
 
 Task<std::string> ConsoleCall::read_body(std::size_t bytes_max) {
   CO_TRY_LET(Document document, co_await read_whole_body(*request_.body, context_.unverified_documents, bytes_max));

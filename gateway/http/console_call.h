@@ -52,6 +52,7 @@ class ConsoleCall final : public ConsoleRequest {
   const std::string& base_path() const override { return port_.options.path; }
   std::string s3_url() const override;
   Access& access() override;
+  bool is_public(std::string_view action, const Resource& resource) const override;
   Task<std::string> read_body(std::size_t bytes_max) override;
   void set_operation(std::string_view name) override { operation_ = name; }
   void set_lax_cookie(std::string_view name, std::string_view value, std::chrono::seconds lifetime) override;

@@ -21,7 +21,8 @@ console::Options handler_options(const config::Config& config, const config::Con
                    .client_secret = settings.oidc_client_secret,
                    .scopes = settings.oidc_scopes,
                    .role_arn = settings.oidc_role},
-          .ldap = ldap};
+          .ldap = ldap,
+          .own_keys = settings.own_keys};
 }
 
 }  // namespace

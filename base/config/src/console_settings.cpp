@@ -96,6 +96,7 @@ Result<std::optional<Console>> understand_console(const Values& values, Warnings
   }
   take_public_url(values, *console, warnings);
   TRY(take_oidc(values, *console));
+  TRY_LET(console->own_keys, boolean_of(values, Key::console_own_keys));
   return console;
 }
 

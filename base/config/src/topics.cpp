@@ -33,7 +33,8 @@ constexpr Key kConsoleTopic[]{Key::console_address,
                               Key::console_oidc_client_id,
                               Key::console_oidc_client_secret,
                               Key::console_oidc_scopes,
-                              Key::console_oidc_role};
+                              Key::console_oidc_role,
+                              Key::console_own_keys};
 constexpr Key kTableTopic[]{Key::table_maintenance, Key::table_managed, Key::table_delay,        Key::table_jobs,
                             Key::table_cpu,         Key::table_worker,  Key::table_worker_memory};
 constexpr Key kLogTopic[]{Key::log_level,       Key::log_json,       Key::quiet,         Key::anonymous,

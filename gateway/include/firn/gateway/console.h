@@ -67,6 +67,8 @@ class ConsoleRequest {
   virtual const std::string& base_path() const = 0;
   virtual std::string s3_url() const = 0;
   virtual Access& access() = 0;
+  /// Whether an anonymous caller would be allowed the action. Only for a bucket that `access().check` has named.
+  virtual bool is_public(std::string_view action, const Resource& resource) const = 0;
   /// Errc::max_message_length_exceeded.
   virtual Task<std::string> read_body(std::size_t bytes_max) = 0;
 

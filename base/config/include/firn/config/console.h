@@ -16,6 +16,7 @@ struct Console {
   std::string path;  ///< Below `url`, such as "/minio/ui". Empty for the root.
   std::string oidc_provider, oidc_client_id, oidc_client_secret, oidc_role;
   std::vector<std::string> oidc_scopes;
+  bool own_keys = false;
 };
 
 }  // namespace firn::config

@@ -97,6 +97,7 @@ enum class Key : std::uint8_t {  // In the order of `kSettings`.
   console_oidc_client_secret,
   console_oidc_scopes,
   console_oidc_role,
+  console_own_keys,
   backup_target,
   backup_interval,
   backup_keep,

@@ -212,6 +212,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
      "console_oidc_scopes", "SCOPE...", "", "Scopes that the console requests besides openid."},
     {Key::console_oidc_role, Kind::text, "console-oidc-role", "FIRN_CONSOLE_OIDC_ROLE", "", "console_oidc_role", "ARN",
      "", "OIDC users of the console assume this role. By default the provider's policy claim gives their rights."},
+    {Key::console_own_keys, Kind::boolean, "console-own-keys", "FIRN_CONSOLE_OWN_KEYS", "", "console_own_keys", "",
+     "false", "Let users create and remove their own keys in the console, unless a policy denies it."},
     {Key::backup_target, Kind::text, "backup-target", "FIRN_BACKUP_TARGET", "", "backup_target", "LOCATION", "",
      "Back up the metadata on a schedule, to an existing directory or to s3://BUCKET/PREFIX. Same on every node."},
     {Key::backup_interval, Kind::seconds, "backup-interval", "FIRN_BACKUP_INTERVAL", "", "backup_interval", "DURATION",

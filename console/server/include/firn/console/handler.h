@@ -24,6 +24,7 @@ struct Options {
   std::string version, region;
   OidcOptions oidc;
   ldap::Server* ldap = nullptr;  ///< Null unless LDAP is configured. Must outlive the handler.
+  bool own_keys = false;         ///< Users manage their own keys without a policy that allows it.
 };
 
 /// The console's files and its routes below /console/v1/. The references must outlive the handler.
