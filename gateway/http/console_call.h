@@ -23,6 +23,7 @@ struct ConsolePort {
   /// By source address and access key, so that one guesser behind a proxy does not lock out every user.
   GuessLimit key_guesses = GuessLimit(10, std::chrono::seconds(6));
   GuessLimit address_guesses = GuessLimit(100, std::chrono::seconds(1));
+  DocumentMemory archives = {};  ///< For the lists of objects that are being downloaded.
 };
 
 /// The URL of another port of this server, for the client that sent `request`.

@@ -7,6 +7,7 @@
 #include <exception>
 #include <utility>
 
+#include "archive/download.h"
 #include "firn/base/log.h"
 #include "firn/objects/store.h"
 #include "http/logged_text.h"
@@ -261,6 +262,7 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
   if (mount_ != nullptr) co_return co_await reply_from_mount();
   // Every request gets this reply during startup, so it is not logged.
   if (!serving) co_return co_await reply_while_starting();
+  if (is_console_api_ && asks_for_archive(request_)) co_return co_await reply_with_archive();
   if (request_.bucket.empty() && console_ == nullptr) {
     if (auto redirect = redirect_to_console()) co_return *std::move(redirect);
   }

@@ -73,6 +73,7 @@ class Session : public SessionHook {
   boost::asio::awaitable<Reply> reply_from_mount();
   /// For the console's paths outside /api/.
   boost::asio::awaitable<Reply> reply_from_console();
+  boost::asio::awaitable<Reply> reply_with_archive();
   /// Authenticates a request below /api/. `mount` is null for an S3 request.
   Task<> admit_by_cookie(const Mount* mount);
   /// Adds the headers that keep a response from running or being read in a browser.

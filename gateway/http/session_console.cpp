@@ -7,6 +7,7 @@
 #include <exception>
 #include <utility>
 
+#include "archive/download.h"
 #include "auth/hoisted_headers.h"
 #include "auth/uri_encoding.h"
 #include "firn/base/try.h"
@@ -103,6 +104,18 @@ boost::asio::awaitable<Reply> Session::reply_from_console() {
       .status = response->status, .headers = std::move(response->headers), .content = std::move(response->body)};
   reply.headers.insert(reply.headers.end(), call.cookies().begin(), call.cookies().end());
   co_return reply;
+}
+
+boost::asio::awaitable<Reply> Session::reply_with_archive() {
+  operation_ = "ConsoleArchive";
+  move_to_end_of(sessions_.busy);
+  Result<Reply> reply;
+  try {
+    reply = co_await download_archive({context_, *console_, request_, head_.host(), peer_});
+  } catch (const std::exception& thrown) {
+    reply = error(Errc::internal, std::string("exception: ") + thrown.what());
+  }
+  co_return reply ? std::move(*reply) : failure_reply(reply.error());
 }
 
 Task<> Session::admit_by_cookie(const Mount* mount) {

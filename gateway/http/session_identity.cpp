@@ -1,5 +1,4 @@
 // The part of Session that establishes who sent a request, and reports it.
-#include <algorithm>
 #include <utility>
 
 #include "auth/claim.h"
@@ -13,21 +12,6 @@
 #include "s3/header_value.h"
 
 namespace firn::gateway {
-namespace {
-
-/// A denial need not end a request: it may lose only an option, such as a bypass, or be one of several probes.
-const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status) {
-  constexpr unsigned kForbidden = 403;
-  constexpr unsigned kServiceUnavailable = 503;
-  if ((status == kForbidden || status == kServiceUnavailable) && !checks.empty() && !checks.back().allowed) {
-    return &checks.back();
-  }
-  const auto found = std::ranges::find(checks, true, &AuditCheck::allowed);
-  if (found != checks.end()) return &*found;
-  return checks.empty() ? nullptr : &checks.front();
-}
-
-}  // namespace
 
 Task<> Session::unwrap_request() {
   if (console_ != nullptr || !context_.serving.load() || context_.relay == nullptr) co_return Unit{};

@@ -73,4 +73,16 @@ trace::Span DecisionLog::begin_span(const Need& need) {
   return span;
 }
 
+// A denial need not end a request: it may lose only an option, such as a bypass, or be one of several probes.
+const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status) {
+  constexpr unsigned kForbidden = 403;
+  constexpr unsigned kServiceUnavailable = 503;
+  if ((status == kForbidden || status == kServiceUnavailable) && !checks.empty() && !checks.back().allowed) {
+    return &checks.back();
+  }
+  const auto found = std::ranges::find(checks, true, &AuditCheck::allowed);
+  if (found != checks.end()) return &*found;
+  return checks.empty() ? nullptr : &checks.front();
+}
+
 }  // namespace firn::gateway

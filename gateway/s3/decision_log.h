@@ -43,4 +43,7 @@ class DecisionLog {
   unsigned traced_decisions_ = 0;
 };
 
+/// The check that explains a response's status. Null if there is none.
+const AuditCheck* decisive_check(std::span<const AuditCheck> checks, unsigned status);
+
 }  // namespace firn::gateway

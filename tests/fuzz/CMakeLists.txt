@@ -1,3 +1,4 @@
+firn_fuzzer(fuzz_archive_names SOURCES archive_names.cpp PRIVATE_OF gateway objects)
 firn_fuzzer(fuzz_avro_container SOURCES avro_container.cpp PRIVATE_OF iceberg_format)
 firn_fuzzer(fuzz_aws_chunked SOURCES aws_chunked.cpp PRIVATE_OF gateway)
 firn_fuzzer(fuzz_bucket_settings SOURCES bucket_settings.cpp PRIVATE_OF gateway)
