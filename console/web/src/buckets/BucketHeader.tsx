@@ -1,7 +1,8 @@
 import type { ReactNode } from "react";
 
-import { formatBytes, PageHeader, PageTabs, plural } from "../shared";
+import { formatBytes, PageHeader, PageTabs, plural, useAllowed } from "../shared";
 import { bucketHref } from "./links";
+import { useShownSettings } from "./settings/rights";
 import { UploadPanel } from "./uploads/UploadPanel";
 import { useUsage } from "./usage";
 
@@ -16,11 +17,13 @@ const manualPages = { Objects: "console.md#buckets", Lifecycle: "lifecycle.md", 
 export function BucketHeader({ bucket, tab, actions }: BucketHeaderProps) {
   const usage = useUsage(bucket).data?.buckets[0];
   const base = bucketHref(bucket);
+  const { lifecycle } = useAllowed({ lifecycle: { action: "s3:GetLifecycleConfiguration", bucket } });
+  const hasSettings = Object.values(useShownSettings(bucket)).includes(true);
   const tabs = [
-    { label: "Objects", href: base },
-    { label: "Lifecycle", href: `${base}/lifecycle` },
-    { label: "Settings", href: `${base}/settings` },
-  ];
+    { label: "Objects", href: base, isShown: true },
+    { label: "Lifecycle", href: `${base}/lifecycle`, isShown: lifecycle },
+    { label: "Settings", href: `${base}/settings`, isShown: hasSettings },
+  ].filter(({ label, isShown }) => isShown || label === tab);
   return (
     <>
       <PageHeader

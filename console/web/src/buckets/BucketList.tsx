@@ -10,7 +10,7 @@ import {
   EmptyState,
   formatBytes,
   formatCount,
-  isDenied,
+  IfAllowed,
   navigate,
   PageHeader,
   Panel,
@@ -20,15 +20,27 @@ import {
   Time,
   WriteButton,
 } from "../shared";
-import { type BucketEntry, listBuckets } from "./api/listing";
+import { type BucketEntry, bucketsQuery } from "./api/listing";
 import classes from "./buckets.module.css";
 import { CreateBucket } from "./CreateBucket";
 import { bucketHref } from "./links";
 import { Pager } from "./Pager";
+import { PublicMark } from "./PublicMark";
 import { UploadPanel } from "./uploads/UploadPanel";
 import { type Usage, useUsage } from "./usage";
 
 const PAGE_ROWS = 100;
+
+function BucketName({ bucket }: { bucket: string }) {
+  return (
+    <Group gap="xs">
+      <TextLink href={bucketHref(bucket)}>{bucket}</TextLink>
+      <IfAllowed to={{ action: "s3:GetBucketPolicyStatus", bucket }}>
+        <PublicMark bucket={bucket} />
+      </IfAllowed>
+    </Group>
+  );
+}
 
 function columnsOf(usages: Usage[] | undefined): Column<BucketEntry>[] {
   const byName = new Map(usages?.map((usage) => [usage.bucket, usage]));
@@ -48,7 +60,7 @@ function columnsOf(usages: Usage[] | undefined): Column<BucketEntry>[] {
     figure("In tiers", (usage) => (usage.tiered_bytes ? formatBytes(usage.tiered_bytes) : "–"), true),
   ];
   return [
-    { header: "Name", cell: ({ name }) => <TextLink href={bucketHref(name)}>{name}</TextLink> },
+    { header: "Name", cell: ({ name }) => <BucketName bucket={name} /> },
     ...(usages ? figures : []),
     { header: "Created", cell: ({ createdMs }) => <Time ms={createdMs} />, align: "right", wide: true },
   ];
@@ -81,9 +93,7 @@ function BucketTable({ buckets }: { buckets: BucketEntry[] }) {
         empty="No bucket matches the filter"
       />
       <Pager
-        summary={
-          plural(matches.length, "bucket") + (isDenied(usage.error) ? ". Sizes need the right firn:GetUsage." : "")
-        }
+        summary={plural(matches.length, "bucket")}
         onFirst={first > 0 ? () => setFirst(0) : undefined}
         onPrevious={first > 0 ? () => setFirst(first - PAGE_ROWS) : undefined}
         onNext={first + PAGE_ROWS < matches.length ? () => setFirst(first + PAGE_ROWS) : undefined}
@@ -94,7 +104,7 @@ function BucketTable({ buckets }: { buckets: BucketEntry[] }) {
 
 function NoAccess() {
   return (
-    <EmptyState title="You have no access to the objects of any bucket.">
+    <EmptyState title="No bucket is shared with you.">
       Rights to tables are separate: see your <TextLink href="/tables">tables</TextLink>.
     </EmptyState>
   );
@@ -130,12 +140,14 @@ function OpenByName() {
 }
 
 export function BucketList() {
-  const buckets = useQuery({ queryKey: ["buckets"], queryFn: ({ signal }) => listBuckets(signal) });
+  const buckets = useQuery(bucketsQuery);
   const [isCreating, setIsCreating] = useState(false);
   const create = (
-    <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
-      Create bucket
-    </WriteButton>
+    <IfAllowed to={{ action: "s3:CreateBucket", within: "some" }}>
+      <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
+        Create bucket
+      </WriteButton>
+    </IfAllowed>
   );
   return (
     <>

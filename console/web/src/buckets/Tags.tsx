@@ -64,6 +64,7 @@ export function TagFields({ tags, max, onChange }: { tags: Tag[]; max: number; o
 
 interface TagsPanelProps {
   bucket: string;
+  objectKey?: string;
   query: UseQueryResult<Tag[]>;
   /** As in the name of the action. */
   subject: "Bucket" | "Object" | "ObjectVersion";
@@ -89,6 +90,7 @@ export function TagsPanel(props: TagsPanelProps) {
       title="Tags"
       query={props.query}
       right={`s3:Get${props.subject}Tagging`}
+      editNeeds={{ action: `s3:Put${props.subject}Tagging`, bucket: props.bucket, key: props.objectKey }}
       editor={(editor) => <TagEditor {...props} {...editor} />}
     >
       {(tags) => (tags.length > 0 ? <PairTable label="Tags" pairs={tags} /> : "No tags")}

@@ -1,19 +1,9 @@
 import { ApiError, parseXml, s3, xmlChildren, xmlText } from "../../shared";
 import { node, optionalNode, sendDocument } from "./documents";
-import { describeFailure, explaining, hasStatus } from "./failures";
-import { type Entry, type Listing, listPage } from "./listing";
-
-/** The limit of DeleteObjects. */
-const BATCH_MAX = 1000;
-const FAILURES_KEPT = 100;
+import { describeFailure, explaining, type Failure, FAILURES_KEPT, hasStatus } from "./failures";
+import { type Entry, pagesBelow } from "./listing";
 
 export type Target = Pick<Entry, "kind" | "key" | "versionId">;
-
-export interface Failure {
-  key: string;
-  versionId?: string;
-  reason: string;
-}
 
 export interface DeleteProgress {
   deleted: number;
@@ -69,18 +59,6 @@ async function deleteAlone({ key, versionId }: Target, options: DeleteOptions): 
   }
 }
 
-async function* pagesBelow(prefix: string, { bucket, versions }: DeleteOptions): AsyncGenerator<Entry[]> {
-  const options = { prefix, folders: false, versions, limit: BATCH_MAX };
-  const right = versions ? "s3:ListBucketVersions" : "s3:ListBucket";
-  let page: Listing | undefined = await listPage(bucket, options).catch(explaining(right));
-  while (page) {
-    // The next page is listed first, while the version that marks its start still exists.
-    const next: Listing | undefined = page.next && (await listPage(bucket, { ...options, from: page.next }));
-    yield page.entries;
-    page = next;
-  }
-}
-
 /** Deletes objects, versions and everything below folders. A key that the server rejects does not stop the others. */
 export async function deleteAll(targets: Target[], options: DeleteOptions): Promise<DeleteProgress> {
   let progress: DeleteProgress = { deleted: 0, failed: 0, failures: [] };
@@ -104,7 +82,7 @@ export async function deleteAll(targets: Target[], options: DeleteOptions): Prom
 
   await deleteBatch(targets.filter(({ kind }) => kind !== "folder"));
   for (const folder of targets.filter(({ kind }) => kind === "folder")) {
-    for await (const batch of pagesBelow(folder.key, options)) {
+    for await (const batch of pagesBelow(options.bucket, folder.key, options.versions)) {
       if (options.stop.aborted) return progress;
       await deleteBatch(batch);
     }

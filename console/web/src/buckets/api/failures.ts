@@ -1,5 +1,14 @@
 import { ApiError, errorMessage } from "../../shared";
 
+/** A report lists this many. */
+export const FAILURES_KEPT = 100;
+
+export interface Failure {
+  key: string;
+  versionId?: string;
+  reason: string;
+}
+
 /** The server's reason, such as a lock or a quota. A denial without a reason names the right that is missing. */
 export function describeFailure(error: unknown, right: string): string {
   const message = errorMessage(error);

@@ -1,4 +1,7 @@
+import { queryOptions } from "@tanstack/react-query";
+
 import { isDenied, listReachable, s3Xml, xmlChildren, xmlText } from "../../shared";
+import { explaining } from "./failures";
 
 export interface Entry {
   kind: "folder" | "object" | "marker";
@@ -36,9 +39,11 @@ export interface BucketEntry {
 }
 
 const BUCKETS_MAX = 10_000;
+/** The limit of a listing, and of DeleteObjects. */
+const KEYS_MAX = 1000;
 
 /** Without the right to list all buckets, those that the user can reach. */
-export async function listBuckets(signal: AbortSignal): Promise<{ buckets: BucketEntry[]; isAll: boolean }> {
+async function listBuckets(signal: AbortSignal): Promise<{ buckets: BucketEntry[]; isAll: boolean }> {
   try {
     const root = await s3Xml({ query: { "max-buckets": BUCKETS_MAX }, signal });
     const buckets = xmlChildren(xmlChildren(root, "Buckets")[0], "Bucket").map((bucket) => ({
@@ -52,6 +57,8 @@ export async function listBuckets(signal: AbortSignal): Promise<{ buckets: Bucke
     return { buckets: buckets.map(({ name, created_ms }) => ({ name, createdMs: created_ms })), isAll: false };
   }
 }
+
+export const bucketsQuery = queryOptions({ queryKey: ["buckets"], queryFn: ({ signal }) => listBuckets(signal) });
 
 function decodedText(parent: Element, name: string): string {
   return decodeURIComponent(xmlText(parent, name) ?? "");
@@ -94,6 +101,19 @@ export async function listPage(bucket: string, options: ListOptions, signal?: Ab
     pageVersion: xmlText(root, "NextVersionIdMarker") ?? "",
   };
   return { entries, next };
+}
+
+/** All objects or versions below a prefix. The caller may delete each page before it takes the next. */
+export async function* pagesBelow(bucket: string, prefix: string, versions: boolean): AsyncGenerator<Entry[]> {
+  const options = { prefix, folders: false, versions, limit: KEYS_MAX };
+  const right = versions ? "s3:ListBucketVersions" : "s3:ListBucket";
+  let page: Listing | undefined = await listPage(bucket, options).catch(explaining(right));
+  while (page) {
+    // The next page is listed first, while the version that marks its start still exists.
+    const next: Listing | undefined = page.next && (await listPage(bucket, { ...options, from: page.next }));
+    yield page.entries;
+    page = next;
+  }
 }
 
 export function entryId({ kind, key, versionId }: Entry): string {

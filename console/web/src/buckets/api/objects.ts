@@ -96,12 +96,15 @@ export async function restoreFromTier(object: ObjectRef, days: string): Promise<
   );
 }
 
-/** Copies a version onto its key. A copy does not inherit encryption, so this asks for that of the version. */
+/** A copy does not inherit these, so it must ask for those of its source. */
+export const ENCRYPTION_HEADERS = ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"];
+
+/** Copies a version onto its key. */
 export async function makeCurrent(version: ObjectRef & { versionId: string }): Promise<void> {
   const { bucket, key, versionId } = version;
   const headers: Record<string, string> = { "x-amz-copy-source": `${bucket}/${segment(key)}?versionId=${versionId}` };
   const stored = (await headObject(version)).headers;
-  for (const name of ["x-amz-server-side-encryption", "x-amz-server-side-encryption-aws-kms-key-id"]) {
+  for (const name of ENCRYPTION_HEADERS) {
     if (stored[name]) headers[name] = stored[name];
   }
   throwIfError(parseXml(await (await s3({ method: "PUT", bucket, key, headers })).text()));

@@ -10,18 +10,19 @@ import {
   Panel,
   QueryState,
   StatusBadge,
+  useAllowed,
   UserText,
   visibleText,
   WriteButton,
 } from "../../shared";
 import { useBucketQuery, useRefresh } from "../api/queries";
+import { changeRule, readRules } from "../api/rules";
 import { BucketHeader } from "../BucketHeader";
 import { IconButton } from "../IconButton";
-import { changeRule, readConfiguration } from "./configuration";
 import { describeActions, describeFilter } from "./describe";
 import { Forecast } from "./Forecast";
 import { RuleDialog } from "./RuleDialog";
-import { type Rule, ruleOf } from "./rules";
+import { LIFECYCLE, type Rule, ruleOf } from "./rules";
 
 type Row = Rule & { stored: Element };
 
@@ -33,7 +34,7 @@ function Lines({ lines }: { lines: string[] }) {
   ));
 }
 
-function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Column<Row>[] {
+function columnsOf(edits: boolean, onEdit: (row: Row) => void, onRemove: (row: Row) => void): Column<Row>[] {
   const name = (row: Row) => (
     <>
       <UserText text={row.id} /> {!row.enabled && <StatusBadge tone="neutral">Disabled</StatusBadge>}
@@ -52,11 +53,11 @@ function columnsOf(onEdit: (row: Row) => void, onRemove: (row: Row) => void): Co
     { header: "Name", cell: name },
     { header: "Applies to", cell: ({ filter }) => <Lines lines={describeFilter(filter)} />, wide: true },
     { header: "Actions", cell: (row) => <Lines lines={describeActions(row)} />, wide: true },
-    { header: "Edit or remove", hiddenHeader: true, cell: buttons },
+    ...(edits ? [{ header: "Edit or remove", hiddenHeader: true, cell: buttons }] : []),
   ];
 }
 
-function Rules({ bucket, rows }: { bucket: string; rows: Row[] }) {
+function Rules({ bucket, rows, edits }: { bucket: string; rows: Row[]; edits: boolean }) {
   const refresh = useRefresh(bucket);
   const [editing, setEditing] = useState<Row>();
   const [removing, setRemoving] = useState<Row>();
@@ -71,7 +72,7 @@ function Rules({ bucket, rows }: { bucket: string; rows: Row[] }) {
         label="Rules"
         rows={rows}
         rowKey={({ id }) => id}
-        columns={columnsOf(setEditing, setRemoving)}
+        columns={columnsOf(edits, setEditing, setRemoving)}
         empty={empty}
       />
       {editing && <RuleDialog bucket={bucket} stored={editing.stored} onClose={() => setEditing(undefined)} />}
@@ -81,7 +82,7 @@ function Rules({ bucket, rows }: { bucket: string; rows: Row[] }) {
           onClose={() => setRemoving(undefined)}
           title={`Remove the rule ${visibleText(removing.id)}?`}
           confirmLabel="Remove"
-          onConfirm={() => changeRule(bucket, removing.stored, undefined).then(refresh)}
+          onConfirm={() => changeRule(bucket, LIFECYCLE, removing.stored).then(refresh)}
           right="s3:PutLifecycleConfiguration"
         >
           Objects that the rule has already moved or deleted stay as they are.
@@ -94,8 +95,12 @@ function Rules({ bucket, rows }: { bucket: string; rows: Row[] }) {
 export function LifecyclePage({ bucket }: { bucket: string }) {
   const [isAdding, setIsAdding] = useState(false);
   const query = useBucketQuery(bucket, ["lifecycle"], async (signal) =>
-    (await readConfiguration(bucket, signal)).rules.map((stored): Row => ({ ...ruleOf(stored), stored })),
+    (await readRules(bucket, LIFECYCLE, signal)).map((stored): Row => ({ ...ruleOf(stored), stored })),
   );
+  const may = useAllowed({
+    edit: { action: "s3:PutLifecycleConfiguration", bucket },
+    check: { action: "firn:CheckLifecycle", bucket },
+  });
   const add = (
     <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsAdding(true)}>
       Add rule
@@ -103,14 +108,14 @@ export function LifecyclePage({ bucket }: { bucket: string }) {
   );
   return (
     <>
-      <BucketHeader bucket={bucket} tab="Lifecycle" actions={query.isSuccess && add} />
+      <BucketHeader bucket={bucket} tab="Lifecycle" actions={may.edit && query.isSuccess && add} />
       <Panel title="Rules">
         <QueryState query={query} right="s3:GetLifecycleConfiguration">
-          {(rows) => <Rules bucket={bucket} rows={rows} />}
+          {(rows) => <Rules bucket={bucket} rows={rows} edits={!!may.edit} />}
         </QueryState>
       </Panel>
       {/* The key discards a result when the rules change. */}
-      {!!query.data?.length && <Forecast key={JSON.stringify(query.data)} bucket={bucket} />}
+      {may.check && !!query.data?.length && <Forecast key={JSON.stringify(query.data)} bucket={bucket} />}
       {isAdding && <RuleDialog bucket={bucket} onClose={() => setIsAdding(false)} />}
     </>
   );

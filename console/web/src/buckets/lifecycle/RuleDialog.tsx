@@ -2,12 +2,12 @@ import { Checkbox, Fieldset, Group, Stack, TextInput } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
 import { Notice, UserText } from "../../shared";
+import { changeRule } from "../api/rules";
 import { SettingDialog } from "../settings/Setting";
 import { filledTags, TagFields } from "../Tags";
-import { changeRule } from "./configuration";
 import { deletes, describeActions, describeFilter } from "./describe";
 import { CountField, TransitionFields, WhenField } from "./fields";
-import { type Rule, ruleNode, ruleOf } from "./rules";
+import { LIFECYCLE, type Rule, ruleNode, ruleOf } from "./rules";
 
 const FILTER_TAGS_MAX = 10;
 
@@ -126,7 +126,7 @@ async function saveRule(bucket: string, stored: Element | undefined, rule: Rule)
     throw new Error("One rule cannot both expire current versions and remove delete markers. Add a second rule.");
   }
   const filter = { ...rule.filter, tags: filledTags(rule.filter.tags) };
-  await changeRule(bucket, stored, ruleNode({ ...rule, filter }, stored));
+  await changeRule(bucket, LIFECYCLE, stored, ruleNode({ ...rule, filter }, stored));
 }
 
 /** Without `stored`, it adds a rule. */

@@ -2,8 +2,16 @@
 
 import { xmlChildren, xmlText } from "../../shared";
 import { node, nodeOf, optionalNode, type Tag, tagNodes, tagsOf, xmlChild, type XmlNode } from "../api/documents";
+import type { RuleDocument } from "../api/rules";
 
 /** A number of days, or a date such as "2030-01-31". */
+export const LIFECYCLE: RuleDocument = {
+  subresource: "lifecycle",
+  root: "LifecycleConfiguration",
+  rule: /^Rule$/,
+  header: "x-amz-transition-default-minimum-object-size",
+};
+
 export interface When {
   days: string;
   date: string;

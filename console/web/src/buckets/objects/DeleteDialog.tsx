@@ -1,24 +1,15 @@
-import { Button, Checkbox, Group, Stack, Text } from "@mantine/core";
+import { Checkbox, Stack, Text } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { useEffect, useRef, useState } from "react";
 
-import {
-  ConfirmDialog,
-  DataTable,
-  Dialog,
-  ErrorNotice,
-  formatCount,
-  notify,
-  plural,
-  ProgressBar,
-  UserText,
-} from "../../shared";
+import { ConfirmDialog, notify, plural, ProgressBar, useAllowed } from "../../shared";
 import { deleteAll, type DeleteProgress, type Target } from "../api/deletion";
 import { useRefresh } from "../api/queries";
 import { KeyList } from "../KeyList";
 import { useObjectLock } from "../settings/ObjectLock";
 import { useVersioning } from "../settings/Versioning";
-import { shortVersion } from "./VersionLabel";
+import { FailureReport } from "./FailureReport";
+import { labelOf } from "./VersionLabel";
 
 interface DeleteDialogProps {
   bucket: string;
@@ -45,43 +36,6 @@ function Consequence({ bucket, targets, versions }: DeleteDialogProps) {
       : (has("object") || has("folder")) && "This cannot be undone.",
   ];
   return <Text size="sm">{sentences.filter(Boolean).join(" ")}</Text>;
-}
-
-function Report({ outcome, noun, onClose }: { outcome: Outcome; noun: string; onClose: () => void }) {
-  const { deleted, failed, failures, error } = outcome;
-  const title = failed > 0 ? `${plural(failed, noun)} could not be deleted` : "The deletion did not finish";
-  return (
-    <Dialog opened onClose={onClose} title={title} size="xl">
-      <Stack gap="sm">
-        <Text size="sm">
-          Deleted {plural(deleted, noun)}.{" "}
-          {failures.length < failed && `These are the first ${formatCount(failures.length)} failures.`}
-        </Text>
-        <ErrorNotice error={error} />
-        {failed > 0 && (
-          <DataTable
-            label="Failures"
-            rows={failures}
-            rowKey={(_, index) => index}
-            maxHeight={360}
-            columns={[
-              { header: "Key", cell: (failure) => <UserText text={labelOf(failure)} mono />, width: "45%" },
-              { header: "Reason", cell: ({ reason }) => <UserText text={reason} /> },
-            ]}
-          />
-        )}
-        <Group justify="flex-end">
-          <Button onClick={onClose} data-autofocus>
-            Done
-          </Button>
-        </Group>
-      </Stack>
-    </Dialog>
-  );
-}
-
-function labelOf({ key, versionId }: { key: string; versionId?: string }): string {
-  return versionId ? `${key} (version ${shortVersion(versionId)})` : key;
 }
 
 /** Closing the dialog stops the deletion after the current batch. */
@@ -122,9 +76,9 @@ function useDeletion({ bucket, targets, versions, onClose, onDeleted }: DeleteDi
 }
 
 function BypassOption({ bucket, ...checkbox }: { bucket: string; checked: boolean; onChange: () => void }) {
-  if (!useObjectLock(bucket).data?.isOn) return null;
-  const description = "Needs the right s3:BypassGovernanceRetention.";
-  return <Checkbox mt="sm" label="Bypass governance retention" description={description} {...checkbox} />;
+  const { bypasses } = useAllowed({ bypasses: { action: "s3:BypassGovernanceRetention", bucket, within: "some" } });
+  if (!useObjectLock(bucket).data?.isOn || !bypasses) return null;
+  return <Checkbox mt="sm" label="Bypass governance retention" {...checkbox} />;
 }
 
 export function DeleteDialog(props: DeleteDialogProps) {
@@ -132,7 +86,13 @@ export function DeleteDialog(props: DeleteDialogProps) {
   const noun = versions ? "version" : "object";
   const { progress, report, run, closeQuestion } = useDeletion(props, noun);
   const [bypass, setBypass] = useInputState(false);
-  if (report) return <Report outcome={report} noun={noun} onClose={onClose} />;
+  if (report) {
+    const title =
+      report.failed > 0 ? `${plural(report.failed, noun)} could not be deleted` : "The deletion did not finish";
+    return (
+      <FailureReport {...report} title={title} summary={`Deleted ${plural(report.deleted, noun)}.`} onClose={onClose} />
+    );
+  }
   const isBucket = targets[0]?.key === "";
   const folders = targets.filter(({ kind }) => kind === "folder").length;
   const counts = [

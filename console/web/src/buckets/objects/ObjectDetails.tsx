@@ -11,6 +11,7 @@ import {
   FormDialog,
   Panel,
   Time,
+  useAllowed,
   UserText,
   WriteButton,
 } from "../../shared";
@@ -140,8 +141,13 @@ function LegalHold({ object, info }: DetailsProps) {
 }
 
 export function ObjectDetails({ object, info }: DetailsProps) {
-  const hasLock = useObjectLock(object.bucket).data?.isOn;
-  const isTiered = info.headers["x-firn-tier"] !== undefined;
+  const { bucket } = object;
+  const may = useAllowed({
+    restore: { action: "s3:RestoreObject", bucket, key: object.key },
+    hold: { action: "s3:PutObjectLegalHold", bucket, key: object.key },
+  });
+  const offersHold = useObjectLock(bucket).data?.isOn && may.hold;
+  const offersRestore = info.headers["x-firn-tier"] !== undefined && may.restore;
   const metadata = Object.entries(info.headers)
     .filter(([name]) => name.startsWith(METADATA_PREFIX))
     .map(([name, value = ""]) => ({ key: name.slice(METADATA_PREFIX.length), value }));
@@ -149,10 +155,10 @@ export function ObjectDetails({ object, info }: DetailsProps) {
     <>
       <Panel title="Details">
         <Facts items={factsOf({ object, info }).filter(([, value]) => Boolean(value))} />
-        {(isTiered || hasLock) && (
+        {(offersRestore || offersHold) && (
           <Group gap="xs">
-            {isTiered && <Restore object={object} info={info} />}
-            {hasLock && <LegalHold object={object} info={info} />}
+            {offersRestore && <Restore object={object} info={info} />}
+            {offersHold && <LegalHold object={object} info={info} />}
           </Group>
         )}
       </Panel>

@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Download, Share2, Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { EmptyState, navigate, PageHeader, Panel, QueryState, TextLink, WriteButton } from "../../shared";
+import { EmptyState, IfAllowed, navigate, PageHeader, Panel, QueryState, TextLink, WriteButton } from "../../shared";
 import { hasStatus } from "../api/failures";
 import { headObject, type ObjectRef, objectUrl, readTags, writeTags } from "../api/objects";
 import { useBucketQuery } from "../api/queries";
@@ -25,9 +25,11 @@ function Actions({ object, isReadable }: { object: ObjectRef; isReadable: boolea
   const close = () => setDialog(undefined);
   return (
     <>
-      <WriteButton variant="light" color="red" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
-        Delete
-      </WriteButton>
+      <IfAllowed to={{ action: versionId ? "s3:DeleteObjectVersion" : "s3:DeleteObject", bucket, key }}>
+        <WriteButton variant="light" color="red" leftSection={<Trash2 size={16} />} onClick={() => setDialog("delete")}>
+          Delete
+        </WriteButton>
+      </IfAllowed>
       {isReadable && (
         <>
           <Button variant="default" leftSection={<Share2 size={16} />} onClick={() => setDialog("share")}>
@@ -56,7 +58,16 @@ function ObjectTags({ object }: { object: ObjectRef }) {
   const tags = useBucketQuery(object.bucket, ["tags", object], (signal) => readTags(object, signal));
   const subject = object.versionId ? "ObjectVersion" : "Object";
   const write = writeTags.bind(null, object);
-  return <TagsPanel bucket={object.bucket} query={tags} subject={subject} max={OBJECT_TAGS_MAX} write={write} />;
+  return (
+    <TagsPanel
+      bucket={object.bucket}
+      objectKey={object.key}
+      query={tags}
+      subject={subject}
+      max={OBJECT_TAGS_MAX}
+      write={write}
+    />
+  );
 }
 
 /** The response to HEAD has no body, so the status must explain the failure. */
@@ -108,13 +119,17 @@ export function ObjectPage({ object }: { object: ObjectRef }) {
               <Preview key={info.etag} object={object} info={info} />
               <Stack>
                 <ObjectDetails object={object} info={info} />
-                <ObjectTags object={object} />
+                <IfAllowed to={{ action: `s3:GetObject${versionId ? "Version" : ""}Tagging`, bucket, key }}>
+                  <ObjectTags object={object} />
+                </IfAllowed>
               </Stack>
             </div>
           )}
         </QueryState>
       )}
-      <Versions object={object} />
+      <IfAllowed to={{ action: "s3:ListBucketVersions", bucket, key }}>
+        <Versions object={object} />
+      </IfAllowed>
     </>
   );
 }

@@ -1,5 +1,5 @@
 import { Checkbox } from "@mantine/core";
-import { File, FileX, Folder, Share2 } from "lucide-react";
+import { Download, File, FileX, Folder, Share2 } from "lucide-react";
 import { useState } from "react";
 
 import { type Column, DataTable, formatBytes, TextLink, Time, UserText, visibleText } from "../../shared";
@@ -8,6 +8,7 @@ import classes from "../buckets.module.css";
 import { IconButton } from "../IconButton";
 import { bucketHref, objectHref, type Place } from "../links";
 import { EntryActions } from "./EntryActions";
+import type { EntryRights } from "./rights";
 import { ShareDialog } from "./ShareDialog";
 import { shortVersion, VersionLabel } from "./VersionLabel";
 
@@ -17,8 +18,10 @@ interface ObjectTableProps {
   bucket: string;
   place: Required<Place>;
   rows: Entry[];
+  rights: EntryRights;
   selected: Set<string>;
   onSelect: (ids: Set<string>) => void;
+  onDownload: (entries: Entry[]) => void;
   onDelete: (entries: Entry[]) => void;
 }
 
@@ -30,9 +33,10 @@ function labelIn(place: Required<Place>, entry: Entry): string {
   return visibleText(nameIn(place, entry)) + (entry.versionId ? `, version ${shortVersion(entry.versionId)}` : "");
 }
 
-function EntryLink({ bucket, place, entry }: { bucket: string; place: Required<Place>; entry: Entry }) {
+function EntryLink({ bucket, place, rights, entry }: ObjectTableProps & { entry: Entry }) {
   const { kind, key, versionId } = entry;
   const Icon = ICONS[kind];
+  const name = <UserText text={nameIn(place, entry)} />;
   const href =
     kind === "folder"
       ? bucketHref(bucket, { prefix: key, versions: place.versions })
@@ -40,9 +44,7 @@ function EntryLink({ bucket, place, entry }: { bucket: string; place: Required<P
   return (
     <div className={classes.entry}>
       <Icon size={16} />
-      <TextLink href={href}>
-        <UserText text={nameIn(place, entry)} />
-      </TextLink>
+      {kind === "folder" || rights.mayRead(entry) ? <TextLink href={href}>{name}</TextLink> : name}
     </div>
   );
 }
@@ -77,11 +79,14 @@ function selectionColumn({ place, rows, selected, onSelect }: ObjectTableProps):
 }
 
 export function ObjectTable(props: ObjectTableProps) {
-  const { bucket, place, rows, onDelete } = props;
+  const { bucket, place, rows, rights, onDownload, onDelete } = props;
   const [sharing, setSharing] = useState<Entry>();
   const actions = (entry: Entry) => (
-    <EntryActions bucket={bucket} entry={entry} label={labelIn(place, entry)} onDelete={() => onDelete([entry])}>
-      {entry.kind === "object" && (
+    <EntryActions {...{ bucket, entry, rights }} label={labelIn(place, entry)} onDelete={() => onDelete([entry])}>
+      {entry.kind === "folder" && !place.versions && rights.mayRead(entry) && (
+        <IconButton icon={Download} label={`Download ${labelIn(place, entry)}`} onClick={() => onDownload([entry])} />
+      )}
+      {entry.kind === "object" && rights.mayRead(entry) && (
         <IconButton icon={Share2} label={`Share ${labelIn(place, entry)}`} onClick={() => setSharing(entry)} />
       )}
     </EntryActions>
@@ -89,7 +94,7 @@ export function ObjectTable(props: ObjectTableProps) {
   const version: Column<Entry> = { header: "Version", cell: (entry) => <VersionLabel entry={entry} /> };
   const columns: Column<Entry>[] = [
     selectionColumn(props),
-    { header: "Name", cell: (entry) => <EntryLink bucket={bucket} place={place} entry={entry} /> },
+    { header: "Name", cell: (entry) => <EntryLink {...props} entry={entry} /> },
     ...(place.versions ? [version] : []),
     { header: "Size", align: "right", cell: ({ size }) => size !== undefined && formatBytes(size) },
     { header: "Modified", wide: true, width: 170, cell: ({ modifiedMs }) => modifiedMs && <Time ms={modifiedMs} /> },

@@ -8,6 +8,10 @@ export function shortVersion(id: string): string {
   return id.length > 8 ? `…${id.slice(-8)}` : id;
 }
 
+export function labelOf({ key, versionId }: { key: string; versionId?: string }): string {
+  return versionId ? `${key} (version ${shortVersion(versionId)})` : key;
+}
+
 export function VersionLabel({ entry, href }: { entry: Entry; href?: string }) {
   if (entry.versionId === undefined) return null;
   const id = shortVersion(entry.versionId);

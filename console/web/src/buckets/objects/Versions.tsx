@@ -11,6 +11,7 @@ import {
   plural,
   QueryState,
   Time,
+  useAllowed,
   WriteButton,
 } from "../../shared";
 import { type Cursor, type Entry, entryId, type Listing, listPage } from "../api/listing";
@@ -22,6 +23,7 @@ import { useVersioning } from "../settings/Versioning";
 import { DeleteDialog } from "./DeleteDialog";
 import { EntryActions } from "./EntryActions";
 import { pagerHandlers } from "./paging";
+import { useEntryRights } from "./rights";
 import { shortVersion, VersionLabel } from "./VersionLabel";
 
 const PAGE_ROWS = 50;
@@ -62,11 +64,14 @@ function VersionTable({ object, rows }: { object: ObjectRef; rows: Entry[] }) {
   const { bucket, key } = object;
   const [deleting, setDeleting] = useState<Entry>();
   const [promoting, setPromoting] = useState<Entry>();
+  const rights = useEntryRights(bucket, key, true, rows);
+  const { writes } = useAllowed({ writes: { action: "s3:PutObject", bucket, key } });
   const label = ({ versionId = "" }: Entry) => `version ${shortVersion(versionId)}`;
-  const link = ({ kind, versionId }: Entry) => (kind === "object" ? objectHref(bucket, key, versionId) : undefined);
+  const link = (entry: Entry) =>
+    entry.kind === "object" && rights.mayRead(entry) ? objectHref(bucket, key, entry.versionId) : undefined;
   const actions = (entry: Entry) => (
-    <EntryActions bucket={bucket} entry={entry} label={label(entry)} onDelete={() => setDeleting(entry)}>
-      {entry.kind === "object" && !entry.isLatest && (
+    <EntryActions {...{ bucket, entry, rights }} label={label(entry)} onDelete={() => setDeleting(entry)}>
+      {writes && link(entry) && !entry.isLatest && (
         <WriteButton
           variant="subtle"
           size="compact-sm"

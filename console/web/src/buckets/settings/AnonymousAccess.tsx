@@ -3,7 +3,17 @@ import { useInputState } from "@mantine/hooks";
 import { Trash2 } from "lucide-react";
 import { useState } from "react";
 
-import { CodeBlock, ConfirmDialog, DataTable, Notice, Panel, QueryState, UserText, WriteButton } from "../../shared";
+import {
+  CodeBlock,
+  ConfirmDialog,
+  DataTable,
+  IfAllowed,
+  Notice,
+  Panel,
+  QueryState,
+  UserText,
+  WriteButton,
+} from "../../shared";
 import { useRefresh } from "../api/queries";
 import { IconButton } from "../IconButton";
 import {
@@ -71,12 +81,14 @@ function Statements({ bucket, statements }: { bucket: string; statements: Statem
             hiddenHeader: true,
             align: "right",
             cell: (statement, index) => (
-              <IconButton
-                writes
-                icon={Trash2}
-                label={`Remove statement ${index + 1}`}
-                onClick={() => setRemoving(statement)}
-              />
+              <IfAllowed to={{ action: "s3:PutBucketPolicy", bucket }}>
+                <IconButton
+                  writes
+                  icon={Trash2}
+                  label={`Remove statement ${index + 1}`}
+                  onClick={() => setRemoving(statement)}
+                />
+              </IfAllowed>
             ),
           },
         ]}
@@ -102,9 +114,11 @@ export function AnonymousAccessPanel({ bucket }: { bucket: string }) {
   const isRestricted = usePublicAccessBlock(bucket).data?.includes("RestrictPublicBuckets");
   const [isAdding, setIsAdding] = useState(false);
   const add = (
-    <WriteButton variant="default" size="xs" aria-label="Add anonymous access" onClick={() => setIsAdding(true)}>
-      Add
-    </WriteButton>
+    <IfAllowed to={{ action: "s3:PutBucketPolicy", bucket }}>
+      <WriteButton variant="default" size="xs" aria-label="Add anonymous access" onClick={() => setIsAdding(true)}>
+        Add
+      </WriteButton>
+    </IfAllowed>
   );
   return (
     <Panel

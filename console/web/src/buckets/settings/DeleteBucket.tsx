@@ -2,13 +2,21 @@ import { Group } from "@mantine/core";
 import { useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 
-import { ConfirmDialog, navigate, notify, Panel, s3, WriteButton } from "../../shared";
+import { ConfirmDialog, navigate, notify, Panel, s3, useAllowed, WriteButton } from "../../shared";
 import { DeleteDialog } from "../objects/DeleteDialog";
 
 export function DeleteBucketPanel({ bucket }: { bucket: string }) {
   const client = useQueryClient();
   const [dialog, setDialog] = useState<"empty" | "delete">();
   const close = () => setDialog(undefined);
+  const may = useAllowed({
+    empty: [
+      { action: "s3:ListBucketVersions", bucket },
+      { action: "s3:DeleteObjectVersion", bucket, within: "some" },
+    ],
+    remove: { action: "s3:DeleteBucket", bucket },
+  });
+  if (!may.empty && !may.remove) return null;
   async function remove() {
     await s3({ method: "DELETE", bucket });
     client.removeQueries({ queryKey: ["buckets"] });
@@ -18,12 +26,16 @@ export function DeleteBucketPanel({ bucket }: { bucket: string }) {
   return (
     <Panel title="Delete" description="Only a bucket without objects, versions and namespaces can be deleted.">
       <Group gap="xs">
-        <WriteButton variant="light" color="red" onClick={() => setDialog("empty")}>
-          Empty bucket
-        </WriteButton>
-        <WriteButton variant="light" color="red" onClick={() => setDialog("delete")}>
-          Delete bucket
-        </WriteButton>
+        {may.empty && (
+          <WriteButton variant="light" color="red" onClick={() => setDialog("empty")}>
+            Empty bucket
+          </WriteButton>
+        )}
+        {may.remove && (
+          <WriteButton variant="light" color="red" onClick={() => setDialog("delete")}>
+            Delete bucket
+          </WriteButton>
+        )}
       </Group>
       {dialog === "empty" && (
         <DeleteDialog bucket={bucket} targets={[{ kind: "folder", key: "" }]} versions onClose={close} />

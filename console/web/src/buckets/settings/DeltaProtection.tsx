@@ -39,6 +39,7 @@ export function DeltaProtectionPanel({ bucket }: { bucket: string }) {
       description="Keeps Delta Lake commits from being overwritten, and tables from expiring."
       query={useBucketQuery(bucket, ["delta"], (signal) => readMode(bucket, signal))}
       right="s3:GetBucketLocation"
+      editNeeds={{ action: "firn:SetDeltaProtection", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(mode) => (

@@ -70,6 +70,7 @@ export function EncryptionPanel({ bucket }: { bucket: string }) {
       description="Applies to new objects only."
       query={useBucketQuery(bucket, ["encryption"], (signal) => readEncryption(bucket, signal))}
       right="s3:GetEncryptionConfiguration"
+      editNeeds={{ action: "s3:PutEncryptionConfiguration", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {({ algorithm, kmsKey }) => (

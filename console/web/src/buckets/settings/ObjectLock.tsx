@@ -80,6 +80,7 @@ export function ObjectLockPanel({ bucket }: { bucket: string }) {
       description="Protects versions from deletion."
       query={useObjectLock(bucket)}
       right="s3:GetBucketObjectLockConfiguration"
+      editNeeds={{ action: "s3:PutBucketObjectLockConfiguration", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(lock) => (

@@ -53,6 +53,7 @@ export function PolicyPanel({ bucket }: { bucket: string }) {
       description="Allows or denies requests, in addition to the policies of users."
       query={usePolicy(bucket)}
       right="s3:GetBucketPolicy"
+      editNeeds={{ action: "s3:PutBucketPolicy", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(text) => (text === "" ? "No policy" : <CodeBlock code={indentJson(text)} label="Policy" maxHeight={280} />)}

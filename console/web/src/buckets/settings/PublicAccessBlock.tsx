@@ -52,6 +52,7 @@ export function PublicAccessBlockPanel({ bucket }: { bucket: string }) {
       description="Overrides policies and ACLs that allow everyone."
       query={usePublicAccessBlock(bucket)}
       right="s3:GetBucketPublicAccessBlock"
+      editNeeds={{ action: "s3:PutBucketPublicAccessBlock", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(names) => (

@@ -61,6 +61,7 @@ export function QuotaPanel({ bucket }: { bucket: string }) {
       description="Limits the bytes of all versions."
       query={useAdmin<Quota>(`quotas/${segment(bucket)}`)}
       right="firn:GetQuota"
+      editNeeds={{ action: "firn:SetQuota", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(quota) => <QuotaUse {...quota} />}

@@ -1,7 +1,7 @@
 import type { UseQueryResult } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 
-import { FormDialog, notify, Panel, QueryState, WriteButton } from "../../shared";
+import { FormDialog, type Need, notify, Panel, QueryState, useAllowed, WriteButton } from "../../shared";
 import { useRefresh } from "../api/queries";
 
 export interface EditorProps<T> {
@@ -15,12 +15,16 @@ interface SettingPanelProps<T> {
   query: UseQueryResult<T>;
   /** The action that reading needs. */
   right: string;
+  /** The right to change it. */
+  editNeeds: Need;
   editor: (props: EditorProps<T>) => ReactNode;
   children: (value: T) => ReactNode;
 }
 
 /** Shows one setting, with a button that opens its editor. */
-export function SettingPanel<T>({ title, description, query, right, editor, children }: SettingPanelProps<T>) {
+export function SettingPanel<T>(props: SettingPanelProps<T>) {
+  const { title, description, query, right, editNeeds, editor, children } = props;
+  const { edits } = useAllowed({ edits: editNeeds });
   const [edited, setEdited] = useState<{ value: T }>();
   // The editor starts from the stored value, which another client may have changed since the page was loaded.
   const edit = async () => {
@@ -33,7 +37,7 @@ export function SettingPanel<T>({ title, description, query, right, editor, chil
     </WriteButton>
   );
   return (
-    <Panel title={title} description={description} actions={query.isSuccess && button}>
+    <Panel title={title} description={description} actions={edits && query.isSuccess && button}>
       <QueryState query={query} right={right}>
         {(value) => <div>{children(value)}</div>}
       </QueryState>

@@ -1,9 +1,11 @@
 import { SimpleGrid } from "@mantine/core";
 
-import { s3 } from "../../shared";
+import { EmptyState, Loading, Panel, s3 } from "../../shared";
 import { node, readSetting, sendDocument, type Tag, tagNodes, tagsOf, xmlChild } from "../api/documents";
 import { useBucketQuery } from "../api/queries";
 import { BucketHeader } from "../BucketHeader";
+import { CORS_RULES, EVENT_RULES, REPLICATION_RULES } from "../rules/kinds";
+import { RulesPanel } from "../rules/RulesPanel";
 import { TagsPanel } from "../Tags";
 import { AnonymousAccessPanel } from "./AnonymousAccess";
 import { DeleteBucketPanel } from "./DeleteBucket";
@@ -13,6 +15,7 @@ import { ObjectLockPanel } from "./ObjectLock";
 import { PolicyPanel } from "./Policy";
 import { PublicAccessBlockPanel } from "./PublicAccessBlock";
 import { QuotaPanel } from "./Quota";
+import { useShownSettings } from "./rights";
 import { SpacePanel } from "./Space";
 import { VersioningPanel } from "./Versioning";
 
@@ -31,20 +34,33 @@ function BucketTagsPanel({ bucket }: { bucket: string }) {
 }
 
 export function SettingsPage({ bucket }: { bucket: string }) {
+  const shows = useShownSettings(bucket);
+  const verdicts = Object.values(shows);
   return (
     <>
       <BucketHeader bucket={bucket} tab="Settings" />
+      {verdicts.includes(undefined) && <Loading />}
+      {verdicts.every((verdict) => verdict === false) && (
+        <Panel>
+          <EmptyState title="You cannot see the settings of this bucket">
+            Each setting needs its own right, such as s3:GetBucketPolicy.
+          </EmptyState>
+        </Panel>
+      )}
       <SimpleGrid cols={{ base: 1, md: 2 }}>
-        <VersioningPanel bucket={bucket} />
-        <ObjectLockPanel bucket={bucket} />
-        <QuotaPanel bucket={bucket} />
-        <EncryptionPanel bucket={bucket} />
-        <BucketTagsPanel bucket={bucket} />
-        <PublicAccessBlockPanel bucket={bucket} />
-        <AnonymousAccessPanel bucket={bucket} />
-        <PolicyPanel bucket={bucket} />
-        <DeltaProtectionPanel bucket={bucket} />
-        <SpacePanel bucket={bucket} />
+        {shows.versioning && <VersioningPanel bucket={bucket} />}
+        {shows.objectLock && <ObjectLockPanel bucket={bucket} />}
+        {shows.quota && <QuotaPanel bucket={bucket} />}
+        {shows.encryption && <EncryptionPanel bucket={bucket} />}
+        {shows.tags && <BucketTagsPanel bucket={bucket} />}
+        {shows.publicAccessBlock && <PublicAccessBlockPanel bucket={bucket} />}
+        {shows.policy && <AnonymousAccessPanel bucket={bucket} />}
+        {shows.policy && <PolicyPanel bucket={bucket} />}
+        {shows.events && <RulesPanel bucket={bucket} kind={EVENT_RULES} />}
+        {shows.cors && <RulesPanel bucket={bucket} kind={CORS_RULES} />}
+        {shows.replication && <RulesPanel bucket={bucket} kind={REPLICATION_RULES} />}
+        {shows.delta && <DeltaProtectionPanel bucket={bucket} />}
+        {shows.space && <SpacePanel bucket={bucket} />}
       </SimpleGrid>
       <DeleteBucketPanel bucket={bucket} />
     </>

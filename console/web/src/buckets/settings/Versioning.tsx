@@ -44,6 +44,7 @@ export function VersioningPanel({ bucket }: { bucket: string }) {
       description="Keeps the objects that are overwritten or deleted."
       query={useVersioning(bucket)}
       right="s3:GetBucketVersioning"
+      editNeeds={{ action: "s3:PutBucketVersioning", bucket }}
       editor={(editor) => <Editor bucket={bucket} {...editor} />}
     >
       {(status) => <StatusBadge tone={status === "Enabled" ? "good" : "neutral"}>{status}</StatusBadge>}

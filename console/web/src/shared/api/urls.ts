@@ -1,5 +1,5 @@
-/** Undefined values are left out. An empty string gives a subresource such as `?versioning=`. */
-export type Query = Record<string, string | number | boolean | undefined>;
+/** Undefined values are left out. An empty string gives a subresource such as `?versioning=`. A list repeats the name. */
+export type Query = Record<string, string | number | boolean | string[] | undefined>;
 
 /** The path below which the console is served, such as "/minio/ui". Every script lies in its folder assets/. */
 export const basePath = new URL("..", import.meta.url).pathname.slice(0, -1);
@@ -11,7 +11,7 @@ export function segment(text: string): string {
 
 export function href(path: string, query: Query = {}): string {
   const pairs = Object.entries(query).flatMap(([name, value]) =>
-    value === undefined ? [] : [`${segment(name)}=${segment(String(value))}`],
+    [value ?? []].flat().map((each) => `${segment(name)}=${segment(String(each))}`),
   );
   return pairs.length > 0 ? `${path}?${pairs.join("&")}` : path;
 }
