@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 from harness.console import check_page, press, type_into
 from harness.firn import Firn
 from harness.identities import Identity, allow, assume_role, document, error_code, iam, make_user, trust, unique
+from harness.server import REPOSITORY
 
 # Searches the page, the browser's storage, and the caches of queries and mutations, which React's tree leads to.
 STATE_CONTAINS = """(secret) => {
@@ -228,16 +229,28 @@ def test_groups_and_roles_grant_their_policies(open_console, console_server, lak
 
 
 def test_access_is_granted_and_revoked_without_a_policy(open_console, console_server, lake):
-    user = make_user(console_server)
+    user, group, firn = make_user(console_server, allow("s3:GetBucketTagging")), unique("team"), Firn(console_server)
+    iam(console_server).create_group(GroupName=group)
+    iam(console_server).add_user_to_group(GroupName=group, UserName=user.name)
+    firn.text("grant", "admin", f"{lake}/sales", "--group", group)
     page = open_console(console_server, record("users", user.name))
-    for level, label, outcome in (("read", "Grant", None), ("none", "Revoke", "AccessDenied")):
-        press(page, "button", "Grant access")
-        page.get_by_label("Access to", exact=True).select_option("objects")
-        type_into(page, field(page, "Bucket"), lake)
-        page.get_by_label("Level", exact=True).select_option(level)
-        check_page(page, "identity-grant")
-        submit(page, label)
-        assert read_error(user, lake) == outcome
+    press(page, "button", "Grant access")
+    page.get_by_label("Access to", exact=True).select_option("objects")
+    type_into(page, field(page, "Bucket"), lake)
+    check_page(page, "identity-grant")
+    submit(page, "Grant")
+    assert read_error(user, lake) is None
+    grants = page.get_by_role("table", name="Grants").locator("tbody tr")
+    expect(grants).to_contain_text([f"Reads3://{lake}/", f"From the group {group}"])
+    expect(page.get_by_role("region", name="Inline policies").locator("pre")).to_contain_text(["s3:GetBucketTagging"])
+    expect(page.get_by_role("main").locator("pre")).to_have_count(1)
+    check_page(page, "identity-grants")
+    confirm(page, "Revoke", f"s3://{lake}/")
+    assert read_error(user, lake) == "AccessDenied"
+    press(page, grants.get_by_role("link", name=group))
+    expect(grants).to_contain_text([f"Admin{lake}/sales"])
+    confirm(page, "Revoke", f"{lake}/sales")
+    assert firn.json("grants", "--user", user.name)["grants"] == []
 
 
 def test_a_user_without_rights_sees_no_identities_and_can_be_given_its_own_keys(open_console, console_server, lake):
@@ -245,8 +258,9 @@ def test_a_user_without_rights_sees_no_identities_and_can_be_given_its_own_keys(
     page = open_console(console_server, "/identity", user)
     main = page.get_by_role("main")
     expect(page).to_have_url(re.compile("/identity/my-keys$"))
-    expect(main).to_contain_text("This needs the right iam:ListAccessKeys")
-    suggested = page.get_by_role("group", name="policy", exact=True).locator("pre").inner_text()
+    expect(main).to_contain_text("You cannot manage keys with this sign-in")
+    expect(page.get_by_role("navigation", name="Main").get_by_role("link")).to_have_text(
+        ["Overview", "Buckets", "Manual"])
     check_page(page, "identity-no-rights")
     for tab, right in (("Groups", "ListGroups"), ("Roles", "ListRoles"), ("Access keys", "ListKeys"),
                        ("Policies", "ListPolicies"), ("Users", "ListUsers")):
@@ -254,15 +268,13 @@ def test_a_user_without_rights_sees_no_identities_and_can_be_given_its_own_keys(
         page.goto(f"/identity/{tab.split()[-1].lower()}")
         expect(main).to_contain_text(f"This needs the right firn:{right}")
         expect(main.get_by_role("table")).to_have_count(0)
-    press(page, "button", "Add user")
-    type_into(page, field(page, "Name"), "intruder")
-    page.keyboard.press("Enter")
-    expect(page.get_by_role("dialog")).to_contain_text("This needs the right firn:AddUser")
+    expect(page.get_by_role("button", name="Add user")).to_have_count(0)
     page.goto(record("users", other.name))
     expect(main).to_contain_text("This needs the right firn:GetUser")
     expect(main).not_to_contain_text(other.access_key)
 
-    iam(console_server).put_user_policy(UserName=user.name, PolicyName="keys", PolicyDocument=suggested)
+    [documented] = re.findall(r"```json\n(.*?)```", (REPOSITORY / "docs/console.md").read_text(), re.DOTALL)
+    iam(console_server).put_user_policy(UserName=user.name, PolicyName="keys", PolicyDocument=documented)
     page.goto("/identity/my-keys")
     press(page, "button", "Create key")
     submit(page, "Create")

@@ -301,7 +301,7 @@ def test_a_user_with_only_s3_rights_starts_at_its_buckets(console_server, open_c
     name = unique("a-first")
     console_server.client().create_bucket(Bucket=name)
     page = open_console(console_server, user=make_user(console_server, allow("s3:*")))
-    expect(page.get_by_text("needs the right firn:GetStatus")).to_be_visible()
+    expect(region(page, "Your buckets")).to_be_visible()
     expect(region(page, "Drives")).to_have_count(0)
     press(page, "button", "Copy the S3 endpoint")
     expect(page.get_by_text("Copied to the clipboard.")).to_be_visible()

@@ -222,7 +222,7 @@ def type_into(page, target, text):
     page.keyboard.insert_text(text)
 
 
-def screenshots(page, name):
+def screenshots(page, name, schemes=("dark", "light")):
     """Writes NAME-{wide,narrow}-{light,dark}.png to FIRN_SCREENSHOTS. Does nothing if that is not set."""
     directory = os.environ.get("FIRN_SCREENSHOTS")
     if not directory:
@@ -231,7 +231,7 @@ def screenshots(page, name):
     before = page.viewport_size
     for size_name, size in (("narrow", NARROW), ("wide", WIDE)):
         page.set_viewport_size(size)
-        for scheme in ("dark", "light"):
+        for scheme in schemes:
             use_scheme(page, scheme)
             page.evaluate("scrollTo(0, 0)")
             page.screenshot(path=pathlib.Path(directory) / f"{name}-{size_name}-{scheme}.png", full_page=True)

@@ -7,6 +7,7 @@ import os
 import pathlib
 import ssl
 import tempfile
+import types
 import unittest.mock
 import uuid
 
@@ -90,9 +91,18 @@ class ProductionSite:
         for node in self.cluster.nodes:
             node.flags += ["--trusted-proxies", "127.0.0.1", "--server-url", self.administrator.endpoint, *flags]
             node.environment |= encryption.master_keys() | (environment or {})
+        self.console = None
         self.firn = Firn(self.administrator)
         self.stack = contextlib.ExitStack()
         self.stack.callback(self.cluster.close)
+
+    def with_console(self):
+        """Before `start`: a second load balancer serves the nodes' consoles at `administrator.console_url`."""
+        self.console = Front(self, (self.cluster.access_key, self.cluster.secret_key))
+        self.administrator.console_url = self.console.endpoint
+        for node in self.cluster.nodes:
+            node.with_console().flags += ["--console-url", self.console.endpoint]
+        return self
 
     def start(self):
         self.cluster.start(seconds=180)
@@ -108,12 +118,20 @@ class ProductionSite:
         return self
 
     def start_load_balancer(self):
-        certificate, key = self.authority.issue(f"proxy-{self.administrator.port}")
-        (self.root / "proxy.pem").write_text(certificate.read_text() + key.read_text())
-        (self.root / "ca.crt").write_text(self.cluster.authority.file.read_text())
-        (self.root / "haproxy.cfg").write_text(proxies.haproxy_with_tls(self.administrator.port, self.cluster.nodes))
-        command, _ = proxies.command_and_files("haproxy", self.root)
-        self.stack.enter_context(proxies.running("haproxy", command, self.root, self.administrator))
+        self.start_proxy(self.root, self.administrator, self.cluster.nodes)
+        if self.console:
+            ports = [types.SimpleNamespace(number=node.number, host=node.host, port=node.console_url.split(":")[-1])
+                     for node in self.cluster.nodes]
+            self.start_proxy(self.root / "console", self.console, ports)
+
+    def start_proxy(self, folder, front, nodes):
+        folder.mkdir(exist_ok=True)
+        certificate, key = self.authority.issue(f"proxy-{front.port}")
+        (folder / "proxy.pem").write_text(certificate.read_text() + key.read_text())
+        (folder / "ca.crt").write_text(self.cluster.authority.file.read_text())
+        (folder / "haproxy.cfg").write_text(proxies.haproxy_with_tls(front.port, nodes))
+        command, _ = proxies.command_and_files("haproxy", folder)
+        self.stack.enter_context(proxies.running("haproxy", command, folder, front))
 
     def close(self):
         self.stack.close()

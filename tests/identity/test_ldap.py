@@ -13,7 +13,7 @@ from harness.console_client import SESSION, ConsoleClient
 from harness.events import eventually
 from harness.firn import Firn
 from harness.health import cleared, raised
-from harness.identities import allow, assume_role, deny, document, error_code, iam, make_role, trust
+from harness.identities import Identity, allow, assume_role, deny, document, error_code, iam, make_role, trust
 from harness.ldap import BASE, GROUPS, PASSWORD, PEOPLE, Slapd, group_dn, refusal, sign_in, try_sign_in, user_dn
 from harness.ldap_rights import add_policy, give, key_of, sync_job, writes
 from harness.server import DidNotStart
@@ -71,6 +71,15 @@ def test_a_user_signs_in_for_s3_the_catalog_and_the_console(start, slapd):
     assert [user["name"] for user in Firn(server).json("user", "list")["users"]] == [ANN]
     Firn(server).text("user", "disable", ANN)
     assert refusal(server, "ann") == DENIED and not writes(ann)
+
+
+def test_a_key_from_the_console_follows_its_ldap_user(start):
+    server = start("--console-own-keys")
+    made = browser_of(server, "ann").request("POST", "/console/v1/keys", json={}).json()
+    key = Identity(server, made["access_key"], made["secret_key"])
+    assert writes(key)
+    Firn(server).text("user", "disable", ANN)
+    assert not writes(key)
 
 
 def test_only_the_right_password_binds_and_a_name_stays_text(start, slapd):

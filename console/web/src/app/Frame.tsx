@@ -1,34 +1,22 @@
 import { Burger } from "@mantine/core";
-import { Archive, BookOpen, Gauge, Globe, Layers, Table2, Users } from "lucide-react";
 import { type MouseEvent, type ReactNode, useState } from "react";
 import { Link, useLocation } from "wouter";
 
-import { isUsable, useSession } from "../shared";
 import { Toasts } from "../shared/ui/toasts";
 import { Account } from "./Account";
 import classes from "./app.module.css";
 import { Mark } from "./Mark";
+import { useSections } from "./sections";
 import { StoreStatus } from "./StoreStatus";
-
-const sections = [
-  { label: "Overview", path: "/", Icon: Gauge },
-  { label: "Buckets", path: "/buckets", Icon: Archive },
-  { label: "Tables", path: "/tables", Icon: Table2 },
-  { label: "Tiers", path: "/tiers", Icon: Layers },
-  { label: "Sites", path: "/sites", Icon: Globe },
-  { label: "Identity", path: "/identity", Icon: Users },
-  { label: "Manual", path: "/manual", Icon: BookOpen },
-];
 
 function Navigation({ onNavigate }: { onNavigate: () => void }) {
   const [location] = useLocation();
-  const current = `/${location.split("/")[1]}`;
-  const session = useSession();
-  const offered = sections.filter(({ path }) => isUsable(session, path.slice(1)));
+  const isCurrent = (path: string) => path.split("/")[1] === location.split("/")[1];
+  const offered = useSections();
   return (
     <nav aria-label="Main" className={classes.navigation}>
       {offered.map(({ label, path, Icon }) => (
-        <Link key={path} href={path} aria-current={path === current ? "page" : undefined} onClick={onNavigate}>
+        <Link key={path} href={path} aria-current={isCurrent(path) ? "page" : undefined} onClick={onNavigate}>
           <Icon size={18} />
           {label}
         </Link>

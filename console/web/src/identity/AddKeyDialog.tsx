@@ -1,18 +1,10 @@
-import { Checkbox, NativeSelect } from "@mantine/core";
+import { Checkbox } from "@mantine/core";
 import { useId, useState } from "react";
 
 import { admin, FormDialog, useAdmin, UserText } from "../shared";
 import { type Entity, type NewKey, useChanged } from "./api";
-import { CodeField, TextField } from "./fields";
+import { CodeField, LifetimeField, TextField } from "./fields";
 import type { CreatingDialogProps } from "./SecretDialog";
-
-const lifetimes = [
-  { value: "0", label: "Never" },
-  ...[1, 7, 30, 90, 365].map((days) => ({
-    value: String(days * 86_400),
-    label: `In ${days} day${days === 1 ? "" : "s"}`,
-  })),
-];
 
 /** Suggests names where the caller may list the users. */
 function UserField({ value, onChange }: { value: string; onChange: (name: string) => void }) {
@@ -36,10 +28,10 @@ export function AddKeyDialog({ user, onClose, onCreated }: CreatingDialogProps &
   const [owner, setOwner] = useState(user ?? "");
   const [description, setDescription] = useState("");
   const [isService, setIsService] = useState(false);
-  const [lifetime, setLifetime] = useState("0");
+  const [lifetime, setLifetime] = useState(0);
   const [policy, setPolicy] = useState("");
   const submit = async () => {
-    const limits = isService && { service_account: true, expires_in_seconds: Number(lifetime), policy: policy.trim() };
+    const limits = isService && { service_account: true, expires_in_seconds: lifetime, policy: policy.trim() };
     onCreated(await admin.post<NewKey>("keys", undefined, { user: owner, description, ...limits }));
     await changed("Created the key.");
   };
@@ -71,12 +63,7 @@ export function AddKeyDialog({ user, onClose, onCreated }: CreatingDialogProps &
       />
       {isService && (
         <>
-          <NativeSelect
-            label="Expires"
-            data={lifetimes}
-            value={lifetime}
-            onChange={(event) => setLifetime(event.currentTarget.value)}
-          />
+          <LifetimeField seconds={lifetime} onChange={setLifetime} />
           <CodeField
             label="Policy"
             description="Leave it empty for all rights of the user."

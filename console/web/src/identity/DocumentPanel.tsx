@@ -62,6 +62,7 @@ export function DocumentPanel({ title, description, document, edit }: DocumentPa
     <DialogButton
       size="xs"
       label="Edit"
+      right={edit.right}
       subject={title.toLowerCase()}
       dialog={(close) => <EditDialog title={title} document={readable} edit={edit} onClose={close} />}
     />

@@ -33,7 +33,13 @@ export function EntityList({ kind }: { kind: Kind }) {
     <Panel
       title={title}
       description={descriptions[kind]}
-      actions={<CreateButton label={`Add ${kind}`} dialog={(props) => <AddEntityDialog kind={kind} {...props} />} />}
+      actions={
+        <CreateButton
+          label={`Add ${kind}`}
+          right={`firn:Add${capitalised(kind)}`}
+          dialog={(props) => <AddEntityDialog kind={kind} {...props} />}
+        />
+      }
     >
       <QueryState query={query} right={`firn:List${title}`}>
         {(list) => (

@@ -7,6 +7,7 @@ import {
   Facts,
   formatDuration,
   href,
+  isUsable,
   navigate,
   PageHeader,
   Panel,
@@ -15,13 +16,14 @@ import {
   Time,
   useAdmin,
   UserText,
+  useSession,
   visibleText,
 } from "../shared";
 import { AddKeyDialog } from "./AddKeyDialog";
 import { capitalised, type EntityDetails, type Kind, pageOf, pathOf, useChanged } from "./api";
-import { ConfirmButton, DialogButton, EnabledBadge } from "./buttons";
+import { ConfirmButton, EnabledBadge } from "./buttons";
 import { DocumentPanel } from "./DocumentPanel";
-import { GrantDialog } from "./GrantDialog";
+import { GrantsPanel, useGrants } from "./Grants";
 import { KeyTable } from "./KeyTable";
 import { readablePolicy } from "./policyText";
 import { AttachedPolicies, GroupsOfUser, MembersOfGroup } from "./Relations";
@@ -52,6 +54,7 @@ interface EntityProps {
 
 function Actions({ kind, entity: { name, enabled } }: EntityProps) {
   const changed = useChanged();
+  const session = useSession();
   const path = pathOf(`${kind}s`, name);
   const toggle = async () => {
     await admin.post(path, undefined, { enabled: !enabled });
@@ -64,8 +67,7 @@ function Actions({ kind, entity: { name, enabled } }: EntityProps) {
   };
   return (
     <>
-      <DialogButton label="Grant access" dialog={(close) => <GrantDialog kind={kind} name={name} onClose={close} />} />
-      {kind !== "group" && (
+      {kind !== "group" && isUsable(session, "explain") && (
         <Button variant="default" component={Link} href={href("/identity/explain", { [kind]: name })}>
           Explain a request
         </Button>
@@ -94,13 +96,14 @@ function Actions({ kind, entity: { name, enabled } }: EntityProps) {
   );
 }
 
-function InlinePolicies({ policies }: { policies: [string, string][] }) {
-  if (policies.length === 0) return null;
+/** Those that do not appear as grants. */
+function InlinePolicies({ kind, entity }: EntityProps) {
+  const { review, query } = useGrants(kind, entity.name);
+  const granted = query.data?.grants.filter((grant) => grant.kind === kind).map(({ policy }) => policy) ?? [];
+  const policies = Object.entries(entity.inline_policies).filter(([name]) => !granted.includes(name));
+  if (policies.length === 0 || (review !== false && query.isPending)) return null;
   return (
-    <Panel
-      title="Inline policies"
-      description="These apply too. Change them with Grant access, or through the IAM API."
-    >
+    <Panel title="Inline policies" description="These apply too. Change them through the IAM API.">
       {policies.map(([name, document]) => (
         <div key={name}>
           <UserText text={name} />
@@ -126,6 +129,7 @@ function Details({ kind, entity }: EntityProps) {
           ]}
         />
       </Panel>
+      <GrantsPanel kind={kind} name={entity.name} />
       <PanelGrid>
         <AttachedPolicies kind={kind} entity={entity} />
         {kind === "user" && <GroupsOfUser user={entity} />}
@@ -143,13 +147,17 @@ function Details({ kind, entity }: EntityProps) {
         <Panel
           title="Access keys"
           actions={
-            <CreateButton label="Create key" dialog={(props) => <AddKeyDialog user={entity.name} {...props} />} />
+            <CreateButton
+              label="Create key"
+              right="firn:AddKey"
+              dialog={(props) => <AddKeyDialog user={entity.name} {...props} />}
+            />
           }
         >
           <KeyTable keys={entity.keys} />
         </Panel>
       )}
-      <InlinePolicies policies={Object.entries(entity.inline_policies)} />
+      <InlinePolicies kind={kind} entity={entity} />
     </>
   );
 }

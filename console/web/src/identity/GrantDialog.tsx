@@ -14,7 +14,6 @@ const levels = [
   { value: "read", label: "Read" },
   { value: "write", label: "Write: also create and change" },
   { value: "admin", label: "Admin: also drop, maintain and share tables, or delete versions" },
-  { value: "none", label: "None: revoke an earlier grant" },
 ];
 
 interface Granted {
@@ -28,19 +27,18 @@ interface GrantDialogProps {
   onClose: () => void;
 }
 
-/** The server writes or removes one inline policy. */
+/** The server writes one inline policy. */
 export function GrantDialog({ kind, name, onClose }: GrantDialogProps) {
   const changed = useChanged();
   const [subject, setSubject] = useState("tables");
   const [target, setTarget] = useState("");
   const [prefix, setPrefix] = useState("");
   const [level, setLevel] = useState("read");
-  const [ofTables, revokes] = [subject === "tables", level === "none"];
+  const ofTables = subject === "tables";
   const submit = async () => {
-    const body = { [kind]: name, target: target.trim(), ...(!ofTables && { prefix }), ...(!revokes && { level }) };
-    const { scope, warnings = [] } = await admin.post<Granted>(revokes ? "grants/revoke" : "grants", undefined, body);
-    const done = revokes ? `Revoked the grant for ${scope}.` : `Granted ${level} access to ${scope}.`;
-    await changed([done, ...warnings].join(" "));
+    const body = { [kind]: name, target: target.trim(), ...(!ofTables && { prefix }), level };
+    const { scope, warnings = [] } = await admin.post<Granted>("grants", undefined, body);
+    await changed([`Granted ${level} access to ${scope}.`, ...warnings].join(" "));
   };
   return (
     <FormDialog
@@ -51,9 +49,9 @@ export function GrantDialog({ kind, name, onClose }: GrantDialogProps) {
           Grant access to <UserText text={name} />
         </>
       }
-      submitLabel={revokes ? "Revoke" : "Grant"}
+      submitLabel="Grant"
       onSubmit={submit}
-      right={revokes ? "firn:RevokeAccess" : "firn:GrantAccess"}
+      right="firn:GrantAccess"
     >
       <NativeSelect
         label="Access to"

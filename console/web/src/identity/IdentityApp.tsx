@@ -68,8 +68,8 @@ function Page() {
   }));
   return (
     <>
-      <PageHeader title="Identity" manual="identity.md" />
-      <PageTabs label="Identity" tabs={tabs} />
+      <PageHeader title="Identity" manual={current === "my-keys" ? "console.md#my-keys" : "identity.md"} />
+      {tabs.length > 1 && <PageTabs label="Identity" tabs={tabs} />}
       {section?.content ?? (current === "" ? <Start /> : <EmptyState title="There is no such page." />)}
     </>
   );

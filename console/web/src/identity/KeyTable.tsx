@@ -8,15 +8,15 @@ import {
   FilteredTable,
   Panel,
   QueryState,
-  StatusBadge,
   Time,
   useAdmin,
   UserText,
 } from "../shared";
 import { AddKeyDialog } from "./AddKeyDialog";
 import { type AccessKey, pathOf } from "./api";
-import { DialogButton, EnabledBadge, inRow } from "./buttons";
+import { DialogButton, inRow } from "./buttons";
 import { KeyButtons } from "./KeyButtons";
+import { KeyExpiry, KeyName, KeyStatus } from "./keyCells";
 import { readablePolicy } from "./policyText";
 import { RecordLink } from "./RecordLink";
 import { CreateButton } from "./SecretDialog";
@@ -53,6 +53,7 @@ function Actions({ row: { access_key: id, enabled, has_policy } }: { row: Access
           {...inRow}
           onlyShows
           label="Policy"
+          right="firn:GetKey"
           subject={id}
           dialog={(close) => <PolicyDialog id={id} onClose={close} />}
         />
@@ -69,39 +70,19 @@ function Actions({ row: { access_key: id, enabled, has_policy } }: { row: Access
 
 const ownerOf = (row: AccessKey) => (row.user ? <RecordLink collection="users" name={row.user} /> : "Root");
 
-function Name({ row, withOwner }: { row: AccessKey; withOwner: boolean }) {
-  return (
-    <>
-      <UserText text={row.access_key} mono />
-      {withOwner && <Box hiddenFrom="sm">{ownerOf(row)}</Box>}
-      {row.description && (
-        <Text component="div" size="xs" c="dimmed" maw={420}>
-          <UserText text={row.description} />
-        </Text>
-      )}
-    </>
-  );
-}
-
-function Status({ row }: { row: AccessKey }) {
-  const isExpired = row.expires_unix_ms !== 0 && row.expires_unix_ms <= Date.now();
-  return isExpired ? <StatusBadge tone="warning">Expired</StatusBadge> : <EnabledBadge enabled={row.enabled} />;
-}
-
 const owner: Column<AccessKey> = { header: "User", cell: ownerOf, wide: true };
 
 export function KeyTable({ keys, withOwner = false }: { keys: AccessKey[]; withOwner?: boolean }) {
   const columns: Column<AccessKey>[] = [
-    { header: "Access key", cell: (row) => <Name row={row} withOwner={withOwner} /> },
+    {
+      header: "Access key",
+      cell: (row) => <KeyName row={row}>{withOwner && <Box hiddenFrom="sm">{ownerOf(row)}</Box>}</KeyName>,
+    },
     ...(withOwner ? [owner] : []),
     { header: "Type", cell: (row) => (row.service_account ? "Service account" : "Access key"), wide: true },
-    { header: "Status", cell: (row) => <Status row={row} /> },
+    { header: "Status", cell: (row) => <KeyStatus row={row} /> },
     { header: "Created", cell: (row) => <Time ms={row.created_unix_ms} relative />, wide: true },
-    {
-      header: "Expires",
-      cell: (row) => (row.expires_unix_ms ? <Time ms={row.expires_unix_ms} relative /> : "Never"),
-      wide: true,
-    },
+    { header: "Expires", cell: (row) => <KeyExpiry row={row} />, wide: true },
     { header: "Actions", hiddenHeader: true, align: "right", cell: (row) => <Actions row={row} /> },
   ];
   return (
@@ -122,7 +103,7 @@ export function KeyList() {
     <Panel
       title="Access keys"
       description="The keys and service accounts of all users. The server's root key is a setting, and is not listed."
-      actions={<CreateButton label="Create key" dialog={(props) => <AddKeyDialog {...props} />} />}
+      actions={<CreateButton label="Create key" right="firn:AddKey" dialog={(props) => <AddKeyDialog {...props} />} />}
     >
       <QueryState query={query} right="firn:ListKeys">
         {({ keys }) => <KeyTable keys={keys} withOwner />}

@@ -1,12 +1,14 @@
-import { Group, Text } from "@mantine/core";
+import { Group } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 
 import {
-  CodeBlock,
   type Column,
+  EmptyState,
   FilteredTable,
   FormDialog,
-  isDenied,
+  isUsable,
+  ManualLink,
   Panel,
   QueryState,
   Time,
@@ -14,104 +16,98 @@ import {
   useSession,
 } from "../shared";
 import { useChanged } from "./api";
-import { EnabledBadge } from "./buttons";
+import { LifetimeField, TextField } from "./fields";
 import { KeyButtons } from "./KeyButtons";
-import { createOwnKey, enableOwnKey, listOwnKeys, type OwnKey, removeOwnKey } from "./ownKeys";
-import { policyOf } from "./policyText";
+import { KeyExpiry, KeyName, KeyStatus } from "./keyCells";
+import { changesOf, createIamKey, createServiceAccount, listOwnKeys, type OwnKey } from "./ownKeys";
 import { CreateButton, type CreatingDialogProps } from "./SecretDialog";
 
-const columns: Column<OwnKey>[] = [
-  { header: "Access key", cell: (key) => <UserText text={key.id} mono /> },
-  { header: "Status", cell: (key) => <EnabledBadge enabled={key.enabled} /> },
-  { header: "Created", cell: (key) => <Time ms={key.createdMs} relative />, wide: true },
-  {
-    header: "Actions",
-    hiddenHeader: true,
-    align: "right",
-    cell: ({ id, enabled }) => (
-      <Group gap={2} justify="flex-end">
-        <KeyButtons
-          id={id}
-          enabled={enabled}
-          change={{ right: "iam:UpdateAccessKey", send: (next) => enableOwnKey(id, next) }}
-          remove={{ right: "iam:DeleteAccessKey", send: () => removeOwnKey(id) }}
-        />
-      </Group>
-    ),
-  },
-];
+const createRights = ["admin:CreateServiceAccount", "iam:CreateAccessKey"];
 
-function CreateDialog({ onClose, onCreated }: CreatingDialogProps) {
+function Actions({ row }: { row: OwnKey }) {
+  return (
+    <Group gap={2} justify="flex-end">
+      <KeyButtons id={row.access_key} enabled={row.enabled} {...changesOf(useSession(), row)} />
+    </Group>
+  );
+}
+
+function columnsOf(keys: OwnKey[]): Column<OwnKey>[] {
+  const expiry: Column<OwnKey> = { header: "Expires", cell: (row) => <KeyExpiry row={row} />, wide: true };
+  return [
+    { header: "Access key", cell: (row) => <KeyName row={row} /> },
+    { header: "Status", cell: (row) => <KeyStatus row={row} /> },
+    { header: "Created", cell: (row) => <Time ms={row.created_unix_ms} relative />, wide: true },
+    ...(keys.some((key) => key.expires_unix_ms !== undefined) ? [expiry] : []),
+    { header: "Actions", hiddenHeader: true, align: "right", cell: (row) => <Actions row={row} /> },
+  ];
+}
+
+function CreateDialog({ right, onClose, onCreated }: CreatingDialogProps & { right: string }) {
   const changed = useChanged();
+  const [description, setDescription] = useState("");
+  const [lifetime, setLifetime] = useState(90 * 86_400);
+  const isIam = right.startsWith("iam:");
   const submit = async () => {
-    onCreated(await createOwnKey());
+    onCreated(await (isIam ? createIamKey() : createServiceAccount(description, lifetime)));
     await changed("Created the key.");
   };
   return (
-    <FormDialog
-      opened
-      onClose={onClose}
-      title="Create a key"
-      submitLabel="Create"
-      onSubmit={submit}
-      right="iam:CreateAccessKey"
-    >
-      The new key has all your rights, and does not expire.
+    <FormDialog opened onClose={onClose} title="Create a key" submitLabel="Create" onSubmit={submit}>
+      {isIam ? (
+        "The new key has all your rights, and does not expire."
+      ) : (
+        <>
+          The new key always has the same rights as you.
+          <TextField label="Description" data-autofocus value={description} onChange={setDescription} />
+          <LifetimeField seconds={lifetime} onChange={setLifetime} />
+        </>
+      )}
     </FormDialog>
   );
 }
 
-function MissingRights({ arn }: { arn: string }) {
-  const policy = policyOf({
-    Effect: "Allow",
-    Action: ["iam:ListAccessKeys", "iam:CreateAccessKey", "iam:UpdateAccessKey", "iam:DeleteAccessKey"],
-    Resource: arn.replace(/[^/]*$/, () => "${aws:username}"),
-  });
+function OwnKeys() {
+  const session = useSession();
+  const query = useQuery({ queryKey: ["ownKeys"], queryFn: ({ signal }) => listOwnKeys(session, signal) });
   return (
-    <>
-      <Text size="sm">
-        This policy lets users manage their own keys here. Without it, <code>mc admin accesskey create</code> can still
-        create a service account for you.
-      </Text>
-      <CodeBlock label="policy" code={policy} />
-    </>
+    <QueryState query={query}>
+      {(keys) => (
+        <FilteredTable
+          label="My keys"
+          rows={keys}
+          rowKey={(key) => key.access_key}
+          searchText={(key) => `${key.access_key}\n${key.description ?? ""}`}
+          columns={columnsOf(keys)}
+          empty={<EmptyState title="No keys yet">Create a key for each engine or program that you use.</EmptyState>}
+        />
+      )}
+    </QueryState>
   );
 }
 
 export function MyKeys() {
-  const { arn } = useSession();
-  const hasKeys = /^arn:aws:iam::\d+:(user\/|root$)/.test(arn);
-  const query = useQuery({ queryKey: ["ownKeys"], queryFn: ({ signal }) => listOwnKeys(signal), enabled: hasKeys });
+  const session = useSession();
+  const right = createRights.find((each) => session.key_actions.includes(each));
   return (
     <Panel
       title="My keys"
       description={
         <>
-          You are signed in as <UserText text={arn} mono />.
+          You are signed in as <UserText text={session.arn} mono />.
         </>
       }
-      actions={hasKeys && <CreateButton label="Create key" dialog={(props) => <CreateDialog {...props} />} />}
+      actions={
+        right && <CreateButton label="Create key" dialog={(props) => <CreateDialog right={right} {...props} />} />
+      }
     >
-      {hasKeys ? (
-        <QueryState query={query} right="iam:ListAccessKeys">
-          {(keys) => (
-            <FilteredTable
-              label="My keys"
-              rows={keys}
-              rowKey={(key) => key.id}
-              searchText={(key) => key.id}
-              columns={columns}
-              empty="No access keys"
-            />
-          )}
-        </QueryState>
+      {isUsable(session, "my-keys") ? (
+        <OwnKeys />
       ) : (
-        <Text size="sm">
-          Only users have access keys. To get temporary credentials for a token of your identity provider, use{" "}
-          <code>aws sts assume-role-with-web-identity</code>.
-        </Text>
+        <EmptyState title="You cannot manage keys with this sign-in">
+          Ask an administrator for a key, or see <ManualLink page="console.md#my-keys">who can create keys</ManualLink>.
+        </EmptyState>
       )}
-      {isDenied(query.error) && arn.includes(":user/") && <MissingRights arn={arn} />}
     </Panel>
   );
 }

@@ -71,6 +71,7 @@ export function PolicyList() {
         <DialogButton
           variant="filled"
           label="Add policy"
+          right="firn:AddPolicy"
           dialog={(close) => <AddPolicyDialog initial={examplePolicy} onClose={close} />}
         />
       }

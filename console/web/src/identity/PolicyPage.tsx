@@ -30,6 +30,7 @@ function Actions({ policy: { name, document, built_in } }: { policy: PolicyDetai
     <>
       <DialogButton
         label="Duplicate"
+        right="firn:AddPolicy"
         dialog={(close) => <AddPolicyDialog initial={readablePolicy(document)} onClose={close} />}
       />
       {!built_in && (

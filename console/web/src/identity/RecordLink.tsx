@@ -2,10 +2,21 @@ import { Group, Text } from "@mantine/core";
 
 import { TextLink, UserText } from "../shared";
 import { type Collection, pageOf } from "./api";
+import { useOffered } from "./buttons";
 
 const linksShown = 4;
 
+const readRights: Record<Collection, string> = {
+  users: "firn:GetUser",
+  groups: "firn:GetGroup",
+  roles: "firn:GetRole",
+  policies: "firn:GetPolicy",
+  keys: "firn:GetKey",
+};
+
+/** Plain text for those who may not open the record. */
 export function RecordLink({ collection, name }: { collection: Collection; name: string }) {
+  if (useOffered(readRights[collection]) === false) return <UserText text={name} />;
   return (
     <TextLink href={pageOf(collection, name)}>
       <UserText text={name} />

@@ -66,6 +66,7 @@ function RelationPanel(relation: Relation) {
         <DialogButton
           size="xs"
           label={add.label}
+          right={add.right}
           dialog={(close) => <AddDialog relation={relation} onClose={close} />}
         />
       }

@@ -3,6 +3,7 @@ import { type ReactNode, useState } from "react";
 
 import { CodeBlock, Dialog, Notice, useSession, WriteButton } from "../shared";
 import type { NewKey } from "./api";
+import { useOffered } from "./buttons";
 
 function SecretDialog({ created, onClose }: { created: NewKey; onClose: () => void }) {
   const fields = {
@@ -38,6 +39,7 @@ export interface CreatingDialogProps {
 
 interface CreateButtonProps {
   label: string;
+  right?: string;
   dialog: (props: CreatingDialogProps) => ReactNode;
 }
 
@@ -45,9 +47,10 @@ interface CreateButtonProps {
  * Opens a form that may create a key, and then shows that key. The secret exists only in this component's state, until
  * its dialog closes. It must never pass through a query, a mutation's result or an address.
  */
-export function CreateButton({ label, dialog }: CreateButtonProps) {
+export function CreateButton({ label, right, dialog }: CreateButtonProps) {
   const [stage, setStage] = useState<"closed" | "form" | NewKey>("closed");
   const closeForm = () => setStage((current) => (current === "form" ? "closed" : current));
+  if (!useOffered(right)) return null;
   return (
     <>
       <WriteButton onClick={() => setStage("form")}>{label}</WriteButton>

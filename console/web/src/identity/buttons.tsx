@@ -1,13 +1,20 @@
 import { Button, type ButtonProps } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
-import { ConfirmDialog, StatusBadge, UserText, visibleText, WriteButton } from "../shared";
+import { ConfirmDialog, StatusBadge, useAllowed, UserText, visibleText, WriteButton } from "../shared";
 
 /** The look of a button in a table's row. */
 export const inRow = { variant: "subtle", size: "compact-sm" } as const;
 
+/** Whether to offer a control that needs an action on the server. The session itself lists those on one's own keys. */
+export function useOffered(right: string | undefined): boolean | undefined {
+  return useAllowed({ offered: right?.startsWith("firn:") ? { action: right } : [] }).offered;
+}
+
 interface DialogButtonProps extends ButtonProps {
   label: string;
+  /** The button is hidden from those who lack this action. */
+  right: string;
   /** The record that the button acts on. It tells the buttons of a table apart for screen readers. */
   subject?: string;
   /** Called when the dialog opens, so a reload of the page's data does not change an open dialog. */
@@ -16,9 +23,10 @@ interface DialogButtonProps extends ButtonProps {
   onlyShows?: boolean;
 }
 
-export function DialogButton({ label, subject, dialog, onlyShows, ...look }: DialogButtonProps) {
+export function DialogButton({ label, right, subject, dialog, onlyShows, ...look }: DialogButtonProps) {
   const Opener = onlyShows ? Button : WriteButton;
   const [opened, setOpened] = useState<ReactNode>();
+  if (!useOffered(right)) return null;
   return (
     <>
       <Opener
@@ -62,7 +70,7 @@ export function ConfirmButton(props: ConfirmButtonProps) {
       {children}
     </ConfirmDialog>
   );
-  return <DialogButton {...look} label={label} subject={subject} dialog={dialog} />;
+  return <DialogButton {...look} label={label} right={right} subject={subject} dialog={dialog} />;
 }
 
 export function EnabledBadge({ enabled }: { enabled: boolean }) {

@@ -1,4 +1,4 @@
-import { Textarea, type TextareaProps, TextInput, type TextInputProps } from "@mantine/core";
+import { NativeSelect, Textarea, type TextareaProps, TextInput, type TextInputProps } from "@mantine/core";
 
 interface Controlled {
   value: string;
@@ -21,6 +21,26 @@ export function CodeField({ onChange, ...props }: Omit<TextareaProps, keyof Cont
       {...verbatim}
       {...props}
       onChange={(event) => onChange(event.currentTarget.value)}
+    />
+  );
+}
+
+const lifetimes = [
+  { value: "0", label: "Never" },
+  ...[1, 7, 30, 90, 365].map((days) => ({
+    value: String(days * 86_400),
+    label: `In ${days} day${days === 1 ? "" : "s"}`,
+  })),
+];
+
+/** The lifetime of a key. 0 is unlimited. */
+export function LifetimeField({ seconds, onChange }: { seconds: number; onChange: (seconds: number) => void }) {
+  return (
+    <NativeSelect
+      label="Expires"
+      data={lifetimes}
+      value={seconds}
+      onChange={(event) => onChange(Number(event.currentTarget.value))}
     />
   );
 }

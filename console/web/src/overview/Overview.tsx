@@ -1,4 +1,4 @@
-import { SimpleGrid, Text } from "@mantine/core";
+import { SimpleGrid } from "@mantine/core";
 
 import { isDenied, PageHeader, PanelGrid, QueryState } from "../shared";
 import { Backups } from "./Backups";
@@ -20,9 +20,6 @@ function Sections() {
     return (
       <>
         <Start />
-        <Text c="dimmed">
-          The server's health and capacity are not shown. That needs the right <code>firn:GetStatus</code>.
-        </Text>
         {usage.data && <Totals usage={usage} />}
         {traffic.data && <Traffic query={traffic} />}
         {jobs.data && <Jobs query={jobs} />}

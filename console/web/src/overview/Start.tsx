@@ -1,17 +1,18 @@
 import { List } from "@mantine/core";
-import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
 import {
   DataTable,
+  EmptyState,
   href,
-  listReachable,
+  isUsable,
   Panel,
   PanelGrid,
   QueryState,
   type Reachable,
   segment,
   TextLink,
+  useReachable,
   UserText,
   useSession,
 } from "../shared";
@@ -19,80 +20,74 @@ import { Connect } from "./Connect";
 
 const placesShown = 8;
 
-interface PlacesProps {
-  title: string;
-  query: UseQueryResult<Reachable>;
-  namesOf: (reachable: Reachable) => string[];
-  hrefOf: (name: string) => string;
-  all: ReactNode;
+interface Place {
+  name: string;
+  href: string;
 }
 
-function Places({ title, query, namesOf, hrefOf, all }: PlacesProps) {
-  const link = (name: string) => (
-    <TextLink href={hrefOf(name)}>
-      <UserText text={name} />
+function Places({ title, places, all }: { title: string; places: Place[]; all: ReactNode }) {
+  if (places.length === 0) return null;
+  const link = (place: Place) => (
+    <TextLink href={place.href}>
+      <UserText text={place.name} />
     </TextLink>
   );
   return (
     <Panel title={title} actions={all}>
-      <QueryState query={query}>
-        {(reachable) => (
-          <DataTable
-            label={title}
-            rows={namesOf(reachable).slice(0, placesShown)}
-            rowKey={(name) => name}
-            columns={[{ header: "Name", cell: link }]}
-            empty="None yet"
-          />
-        )}
-      </QueryState>
+      <DataTable
+        label={title}
+        rows={places.slice(0, placesShown)}
+        rowKey={({ name }) => name}
+        columns={[{ header: "Name", cell: link }]}
+      />
     </Panel>
   );
 }
 
-function OwnPlaces() {
-  const query = useQuery({ queryKey: ["reachable"], queryFn: ({ signal }) => listReachable(signal) });
-  const hasTables = (query.data?.warehouses.length ?? 0) > 0;
+function OwnPlaces({ buckets, warehouses }: Reachable) {
+  if (buckets.length === 0 && warehouses.length === 0) {
+    return (
+      <Panel title="Your buckets">
+        <EmptyState title="None yet">Buckets and tables appear here once you have access to them.</EmptyState>
+      </Panel>
+    );
+  }
   return (
     <>
-      {!(hasTables && query.data?.buckets.length === 0) && (
-        <Places
-          title="Your buckets"
-          query={query}
-          namesOf={({ buckets }) => buckets.map(({ name }) => name)}
-          hrefOf={(name) => `/buckets/${segment(name)}`}
-          all={<TextLink href="/buckets">All buckets</TextLink>}
-        />
-      )}
-      {hasTables && (
-        <Places
-          title="Your warehouses"
-          query={query}
-          namesOf={({ warehouses }) => warehouses}
-          hrefOf={(warehouse) => href("/tables", { warehouse })}
-          all={<TextLink href="/tables">All tables</TextLink>}
-        />
-      )}
+      <Places
+        title="Your buckets"
+        places={buckets.map(({ name }) => ({ name, href: `/buckets/${segment(name)}` }))}
+        all={<TextLink href="/buckets">All buckets</TextLink>}
+      />
+      <Places
+        title="Your warehouses"
+        places={warehouses.map((name) => ({ name, href: href("/tables", { warehouse: name }) }))}
+        all={<TextLink href="/tables">All tables</TextLink>}
+      />
     </>
   );
 }
 
 /** The first page of a user who may not see the server's status. */
 export function Start() {
-  const { arn, pages } = useSession();
+  const session = useSession();
+  const query = useReachable();
+  const mayCreateKeys = isUsable(session, "my-keys") && session.key_actions.some((each) => each.includes(":Create"));
   return (
     <PanelGrid>
-      <OwnPlaces />
-      <Connect identity={arn}>
+      <QueryState query={query}>{(reachable) => <OwnPlaces {...reachable} />}</QueryState>
+      <Connect identity={session.arn}>
         <List size="sm" spacing={4}>
-          {pages.includes("my-keys") && (
+          {mayCreateKeys && (
             <List.Item>
               <TextLink href="/identity/my-keys">Create an access key</TextLink> for a client.
             </List.Item>
           )}
-          <List.Item>
-            <TextLink href="/tables">Open a table</TextLink> to see the settings for each engine.
-          </List.Item>
+          {!!query.data?.warehouses.length && (
+            <List.Item>
+              <TextLink href="/tables">Open a table</TextLink> to see the settings for each engine.
+            </List.Item>
+          )}
         </List>
       </Connect>
     </PanelGrid>

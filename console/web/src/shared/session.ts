@@ -9,18 +9,19 @@ export interface Session {
   s3_endpoint: string;
   /** The pages that need a right, as far as the user has it. */
   pages: string[];
+  /** The actions that the user can use on its own keys. */
+  key_actions: string[];
   region: string;
   version: string;
 }
 
 export const SessionContext = createContext<Session | undefined>(undefined);
 
-const identityPages = ["users", "groups", "roles", "keys", "policies", "explain", "my-keys"];
+const identityPages = ["users", "groups", "roles", "keys", "policies", "explain"];
 
-/** Whether the navigation offers a page. A hidden page still opens by its address, and names the missing right. */
+/** Whether the user has the right that a page needs. A hidden page still opens by its address, and names that right. */
 export function isUsable({ pages }: Session, page: string): boolean {
-  if (page === "identity") return identityPages.some((each) => pages.includes(each));
-  return ["", "buckets", "tables", "manual", ...pages].includes(page);
+  return page === "identity" ? identityPages.some((each) => pages.includes(each)) : pages.includes(page);
 }
 
 export function useSession(): Session {

@@ -1,6 +1,6 @@
 import { queryOptions } from "@tanstack/react-query";
 
-import { isDenied, listReachable, s3Xml, xmlChildren, xmlText } from "../../shared";
+import { askAllowed, listReachable, s3Xml, xmlChildren, xmlText } from "../../shared";
 import { explaining } from "./failures";
 
 export interface Entry {
@@ -42,20 +42,19 @@ const BUCKETS_MAX = 10_000;
 /** The limit of a listing, and of DeleteObjects. */
 const KEYS_MAX = 1000;
 
-/** Without the right to list all buckets, those that the user can reach. */
+/** Without the right to list all buckets, those in which the user can reach an object. */
 async function listBuckets(signal: AbortSignal): Promise<{ buckets: BucketEntry[]; isAll: boolean }> {
-  try {
-    const root = await s3Xml({ query: { "max-buckets": BUCKETS_MAX }, signal });
-    const buckets = xmlChildren(xmlChildren(root, "Buckets")[0], "Bucket").map((bucket) => ({
-      name: xmlText(bucket, "Name") ?? "",
-      createdMs: Date.parse(xmlText(bucket, "CreationDate") ?? ""),
-    }));
-    return { buckets, isAll: true };
-  } catch (error) {
-    if (!isDenied(error)) throw error;
+  // ListBuckets would also give such a user its warehouses, whose objects it may not list.
+  if (!(await askAllowed({ action: "s3:ListAllMyBuckets" }))) {
     const { buckets } = await listReachable(signal);
     return { buckets: buckets.map(({ name, created_ms }) => ({ name, createdMs: created_ms })), isAll: false };
   }
+  const root = await s3Xml({ query: { "max-buckets": BUCKETS_MAX }, signal });
+  const buckets = xmlChildren(xmlChildren(root, "Buckets")[0], "Bucket").map((bucket) => ({
+    name: xmlText(bucket, "Name") ?? "",
+    createdMs: Date.parse(xmlText(bucket, "CreationDate") ?? ""),
+  }));
+  return { buckets, isAll: true };
 }
 
 export const bucketsQuery = queryOptions({ queryKey: ["buckets"], queryFn: ({ signal }) => listBuckets(signal) });

@@ -41,8 +41,8 @@ function sendWaiting() {
   }
 }
 
-/** The questions of one render share a request. */
-function ask(need: Need): Promise<boolean> {
+/** For code outside components. The questions of one render share a request. */
+export function askAllowed(need: Need): Promise<boolean> {
   if (waiting.length === 0) setTimeout(sendWaiting);
   return new Promise((resolve, reject) => waiting.push({ need, resolve, reject }));
 }
@@ -65,7 +65,7 @@ export function useAllowed<Name extends string>(needs: Record<Name, Need | Need[
   const queries = useQueries({
     queries: [...distinct].map(([id, need]) => ({
       queryKey: ["allowed", id],
-      queryFn: () => ask(need).catch(() => true),
+      queryFn: () => askAllowed(need).catch(() => true),
       staleTime: 30_000,
     })),
   });
