@@ -62,6 +62,13 @@ def test_the_index_lists_every_page():
     assert [str(page) for page in DOCS.rglob("*.md") if page not in listed and page.parent not in listed] == []
 
 
+def test_the_index_of_decisions_lists_every_record_once_with_its_status():
+    folder = DOCS / "decisions"
+    row = r"^\| \[(\d{4})\]\((\1-\S+)\) \| .+ \| (?:in force|(?:amended|superseded) by \d{4}(?:, \d{4})*) \|$"
+    listed = [name for _, name in re.findall(row, (folder / "README.md").read_text(), re.M)]
+    assert sorted(listed) == sorted(page.name for page in folder.glob("*.md") if page.name != "README.md")
+
+
 def test_links_lead_to_files_and_headings():
     links = [(page, target, fragment) for page in PAGES for target, fragment in links_of(page)]
     assert len(links) > 500
