@@ -3,7 +3,7 @@
 include(GNUInstallDirs)
 
 install(TARGETS firnd firn RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(FILES README.md CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES README.md CHANGELOG.md SECURITY.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(FILES deploy/systemd/firnd.env deploy/seccomp/firn.json DESTINATION ${CMAKE_INSTALL_DATADIR}/firn)
 install(FILES deploy/helm/firn/files/alerts.yaml DESTINATION ${CMAKE_INSTALL_DATADIR}/firn RENAME firn-alerts.yaml)

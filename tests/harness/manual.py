@@ -14,7 +14,7 @@ from harness.server import REPOSITORY
 
 DOCS = REPOSITORY / "docs"
 INDEX = DOCS / "README.md"
-PAGES = [REPOSITORY / "README.md", *sorted(DOCS.rglob("*.md"))]
+PAGES = [REPOSITORY / "README.md", REPOSITORY / "SECURITY.md", *sorted(DOCS.rglob("*.md"))]
 FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 
 
