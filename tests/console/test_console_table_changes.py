@@ -165,10 +165,8 @@ def test_a_limited_user_is_offered_only_what_it_may_read(console_server, open_co
     expect(rows_of(page, "Rows")).to_have_text(["2nullnull"])
     press(page, "link", "Snapshots")
     expect(button(page, "Expire snapshots")).to_have_count(0)
-    press(page, "button", f"Roll back: snapshot {IDS[0]}")
-    press(page, button(dialog(page), "Roll back"))
-    expect(dialog(page)).to_contain_text("s3tables:UpdateTableMetadataLocation")
-    assert head(table) == IDS[2]
+    expect(rows_of(page, "Snapshots")).to_have_count(3)
+    expect(page.get_by_role("button", name="Roll back")).to_have_count(0)
 
 
 def test_a_teams_administrator_works_on_its_table(console_server, open_console, table):

@@ -7,8 +7,6 @@ import re
 import types
 import urllib.parse
 
-import duckdb
-import duckdb_ext
 import pyarrow
 import pytest
 from playwright.sync_api import expect
@@ -17,12 +15,22 @@ from engines.embedded_engines import ClickHouse, DuckDb
 from engines.rest_catalog import RestCatalog
 from harness.catalog import Rest, catalog_uri, pyiceberg_catalog
 from harness.catalog_proxy import CatalogProxy
-from harness.console import check_page, press, tab_to, type_into
-from harness.console_tables import append_orders, cells, create_orders, region, rows_of, stat, table_path
+from harness.console import check_page, press, type_into
+from harness.console_tables import (
+    append_orders,
+    cells,
+    copied,
+    create_orders,
+    region,
+    rows_of,
+    run_duckdb,
+    stat,
+    table_path,
+    with_key,
+)
 from harness.identities import allow, make_user
 from harness.server import REPOSITORY
 from harness.small_catalog import SmallCatalog
-from harness.table_admin import wait_for
 from harness.table_rights import table_rights
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*missing the OAuth2 server URI")
@@ -43,12 +51,6 @@ def store(make_server):
     return server
 
 
-def copied(page, label):
-    page.evaluate("navigator.clipboard.writeText('')")
-    press(page, "button", f"Copy {label}")
-    return wait_for(lambda: page.evaluate("navigator.clipboard.readText()"))
-
-
 def code_of_engines(page, engines=ENGINES):
     """The settings and the query of each engine, as its buttons copy them. Ends on the first engine's tab."""
     found = {}
@@ -61,23 +63,11 @@ def code_of_engines(page, engines=ENGINES):
     return found
 
 
-def with_key(code, caller):
-    """Does what the page asks of the user."""
-    keys = {"KEY": caller.access_key, "SECRET": caller.secret_key}
-    return re.sub(r"(?<=['\":=])(KEY|SECRET)\b", lambda found: keys[found[0]], code)
-
-
 def run_python(code, caller):
     variables = {}
     with contextlib.redirect_stdout(io.StringIO()):
         exec(with_key(code, caller), variables)
     return variables
-
-
-def run_duckdb(code, caller):
-    with duckdb.connect(config={"extension_directory": duckdb_ext.get_extension_dir()}) as db:
-        db.execute("set autoinstall_known_extensions = false; load httpfs; load parquet; load avro; load iceberg")
-        return db.execute(with_key(code, caller)).fetchall()
 
 
 def test_an_empty_store_shows_a_program_that_creates_the_first_table(store, open_console):
@@ -113,15 +103,15 @@ def test_the_list_pages_and_searches_the_tables_of_all_catalogs(store, open_cons
         type_into(page, "Search tables", "LAKE t2")
         expect(links).to_have_count(8)
         type_into(page, "Search tables", "s")
-        tab_to(page, page.get_by_label("Namespace", exact=True))
-        page.keyboard.press("ArrowDown")
-        expect(links).to_have_text(["orders in lake/analytics"])
-        tab_to(page, page.get_by_label("Warehouse", exact=True))
-        page.keyboard.press("End")
+        expect(links).to_have_text(["orders in lake/analytics", "clicks in nessie/db"])
+        press(page, "link", "nessie")
         expect(rows_of(page, "Tables")).to_contain_text([re.compile("nessie Other catalog.*Healthy")])
 
         press(page, "link", "clicks in nessie/db")
         expect(stat(page, "Rows")).to_have_text("2")
+        expect(page.get_by_role("button", name=re.compile("Drop|Rename"))).to_have_count(0)
+        press(page, "link", "db")
+        press(page, "link", "clicks in nessie/db")
         press(page, "link", "Schema")
         assert [row[0] for row in cells(page, "Columns")] == ["id", "region", "value"]
         press(page, "link", "Connect")

@@ -1,8 +1,11 @@
 """Tables that PyIceberg writes for the console's pages, and readers of those pages."""
 
 import datetime
+import re
 import urllib.parse
 
+import duckdb
+import duckdb_ext
 import numpy
 import pyarrow
 from playwright.sync_api import expect
@@ -22,7 +25,8 @@ from pyiceberg.types import (
 )
 
 from harness.catalog import pyiceberg_catalog
-from harness.table_admin import TableAdmin
+from harness.console import press
+from harness.table_admin import TableAdmin, wait_for
 
 FIRST_DAY = datetime.datetime(2024, 2, 27, tzinfo=datetime.UTC)
 REGIONS = ["americas", "apac", "emea"]
@@ -94,6 +98,24 @@ def cells(page, label):
     expect(rows.first).to_be_visible()
     texts = rows.evaluate_all("(rows) => rows.map((row) => [...row.cells].map((cell) => cell.textContent))")
     return [[" ".join(text.split()) for text in row] for row in texts]
+
+
+def copied(page, label):
+    page.evaluate("navigator.clipboard.writeText('')")
+    press(page, "button", f"Copy {label}")
+    return wait_for(lambda: page.evaluate("navigator.clipboard.readText()"))
+
+
+def with_key(code, caller):
+    """Does what the page asks of the user."""
+    keys = {"KEY": caller.access_key, "SECRET": caller.secret_key}
+    return re.sub(r"(?<=['\":=])(KEY|SECRET)\b", lambda found: keys[found[0]], code)
+
+
+def run_duckdb(code, caller):
+    with duckdb.connect(config={"extension_directory": duckdb_ext.get_extension_dir()}) as db:
+        db.execute("set autoinstall_known_extensions = false; load httpfs; load parquet; load avro; load iceberg")
+        return db.execute(with_key(code, caller)).fetchall()
 
 
 def size_text(size):

@@ -1,17 +1,30 @@
-// The Iceberg REST catalog: commits, and reads for users without rights to the admin API.
+// Requests to the Iceberg REST catalog.
 import { catalog, isDenied, isNotFound, segment } from "../../shared";
-import type { TableName } from "./names";
+import type { Kind, Place, TableName } from "./names";
 import { currentSnapshot, idOf } from "./snapshots";
-import type { Int64, LoadedTable, TableMetadata } from "./types";
+import type { Int64, LoadedTable, LoadedView, TableMetadata } from "./types";
 
 const LEVEL_SEPARATOR = "\x1f";
 
-function tablesPath(warehouse: string, namespace: string[]): string {
-  return `${segment(warehouse)}/namespaces/${segment(namespace.join(LEVEL_SEPARATOR))}/tables`;
+const isDots = (name: string) => name === "." || name === "..";
+
+export function isAddressable({ namespace }: Place): boolean {
+  return !isDots(namespace.join(LEVEL_SEPARATOR));
 }
 
-function tablePath(table: TableName): string {
-  return `${tablesPath(table.warehouse, table.namespace)}/${segment(table.name)}`;
+/** A browser resolves the segments `.` and `..`, so a request for such a name would reach another resource. */
+function pathOf(...names: string[]): string {
+  const dots = names.find(isDots);
+  if (dots) throw new Error(`A browser cannot send the name "${dots}". Use an engine or firn.`);
+  return names.map(segment).join("/");
+}
+
+function namespacePath({ warehouse, namespace }: Place, ...rest: string[]): string {
+  return pathOf(warehouse, "namespaces", namespace.join(LEVEL_SEPARATOR), ...rest);
+}
+
+function entryPath(kind: Kind, entry: TableName): string {
+  return namespacePath(entry, `${kind}s`, entry.name);
 }
 
 export async function loadFromCatalog(
@@ -20,7 +33,7 @@ export async function loadFromCatalog(
   signal: AbortSignal,
 ): Promise<LoadedTable> {
   const loaded = await catalog.get<{ metadata: TableMetadata; "metadata-location": string }>(
-    tablePath(table),
+    entryPath("table", table),
     { snapshots },
     signal,
   );
@@ -51,7 +64,7 @@ export async function setCurrentSnapshot(table: TableName, metadata: TableMetada
     "max-snapshot-age-ms": exact(main?.["max-snapshot-age-ms"]),
     "max-ref-age-ms": exact(main?.["max-ref-age-ms"]),
   };
-  await catalog.post(tablePath(table), undefined, { requirements, updates: [update] });
+  await catalog.post(entryPath("table", table), undefined, { requirements, updates: [update] });
 }
 
 /** Undefined if the user may not see the resource, or if it is gone. */
@@ -64,22 +77,61 @@ export async function ifVisible<T>(request: Promise<T>): Promise<T | undefined> 
   }
 }
 
-async function listNamespaces(warehouse: string, parent: string[], signal: AbortSignal): Promise<string[][]> {
-  const query = { parent: parent.join(LEVEL_SEPARATOR) || undefined };
-  return (await catalog.get<{ namespaces: string[][] }>(`${segment(warehouse)}/namespaces`, query, signal)).namespaces;
+export async function loadView(view: TableName, signal: AbortSignal): Promise<LoadedView> {
+  return catalog.get<LoadedView>(entryPath("view", view), undefined, signal);
 }
 
-/** The tables of the namespaces that the user may list. Fails if the user may not list the warehouse. */
-export async function listFromCatalog(warehouse: string, signal: AbortSignal): Promise<TableName[]> {
-  const tables: TableName[] = [];
-  const pending = await listNamespaces(warehouse, [], signal);
-  for (let namespace = pending.pop(); namespace; namespace = pending.pop()) {
-    const [children, listed] = await Promise.all([
-      ifVisible(listNamespaces(warehouse, namespace, signal)),
-      ifVisible(catalog.get<{ identifiers: { name: string }[] }>(tablesPath(warehouse, namespace), undefined, signal)),
-    ]);
-    for (const child of children ?? []) pending.push(child);
-    for (const { name } of listed?.identifiers ?? []) tables.push({ warehouse, namespace, name });
-  }
-  return tables;
+/** A part of a list. `next` is missing on the last page. */
+export interface Page<Row, Cursor> {
+  rows: Row[];
+  next?: Cursor;
+  /** Why rows are missing. */
+  warning?: string;
+}
+
+interface ListResponse {
+  namespaces?: string[][];
+  identifiers?: { name: string }[];
+  "next-page-token": string | null;
+}
+
+/** The namespaces directly in `parent`. The first page has an empty token. */
+export async function listNamespaces(
+  parent: Place,
+  pageToken: string,
+  signal: AbortSignal,
+): Promise<Page<Place, string>> {
+  const { warehouse } = parent;
+  const query = { parent: parent.namespace.join(LEVEL_SEPARATOR) || undefined, pageToken };
+  const page = await catalog.get<ListResponse>(pathOf(warehouse, "namespaces"), query, signal);
+  const rows = (page.namespaces ?? []).map((namespace) => ({ warehouse, namespace }));
+  return { rows, next: page["next-page-token"] ?? undefined };
+}
+
+export async function listEntries(
+  kind: Kind,
+  parent: Place,
+  pageToken: string,
+  signal: AbortSignal,
+): Promise<Page<TableName, string>> {
+  const page = await catalog.get<ListResponse>(namespacePath(parent, `${kind}s`), { pageToken }, signal);
+  const rows = (page.identifiers ?? []).map(({ name }) => ({ ...parent, name }));
+  return { rows, next: page["next-page-token"] ?? undefined };
+}
+
+export async function createNamespace({ warehouse, namespace }: Place): Promise<void> {
+  await catalog.post(pathOf(warehouse, "namespaces"), undefined, { namespace });
+}
+
+export async function dropNamespace(scope: Place): Promise<void> {
+  await catalog.delete(namespacePath(scope));
+}
+
+export async function renameEntry(kind: Kind, from: TableName, to: TableName): Promise<void> {
+  const [source, destination] = [from, to].map(({ namespace, name }) => ({ namespace, name }));
+  await catalog.post(pathOf(from.warehouse, `${kind}s`, "rename"), undefined, { source, destination });
+}
+
+export async function dropEntry(kind: Kind, entry: TableName, purge = false): Promise<void> {
+  await catalog.delete(entryPath(kind, entry), { purgeRequested: purge || undefined });
 }

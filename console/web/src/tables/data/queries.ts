@@ -2,7 +2,7 @@
 import { keepPreviousData, useQuery, useQueryClient, type UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useRef } from "react";
 
-import { admin, isDenied } from "../../shared";
+import { admin, isDenied, navigate } from "../../shared";
 import { loadFromCatalog } from "./catalog";
 import { qualifiedName, type TableName } from "./names";
 import type { JobRecord, LoadedTable, TableFiles, TableStatus } from "./types";
@@ -58,6 +58,17 @@ export function useReload(table: TableName): () => Promise<unknown> {
   const client = useQueryClient();
   return () =>
     Promise.all([statusKey(table), contentsKey(table)].map((queryKey) => client.invalidateQueries({ queryKey })));
+}
+
+/** Shows the page `url` after a name has changed or gone, and forgets what was loaded under the old names. */
+export function useLeave(): (url: string) => void {
+  const client = useQueryClient();
+  return (url) => {
+    const isOfCatalog = ({ queryKey: [first] }: { queryKey: readonly unknown[] }) =>
+      /^(table-|admin$)/.test(String(first));
+    navigate(url, { replace: true });
+    client.removeQueries({ predicate: isOfCatalog });
+  };
 }
 
 async function loadTable(table: TableName, signal: AbortSignal): Promise<LoadedTable> {

@@ -11,7 +11,15 @@ const POLL_MS = 700;
 
 export type RequestedJob = "compact" | "expire" | "empty-trash" | "restore-trash";
 
+export const JOB_RIGHTS: Record<RequestedJob, string> = {
+  compact: "firn:CompactTable",
+  expire: "firn:ExpireTableSnapshots",
+  "empty-trash": "firn:EmptyTableTrash",
+  "restore-trash": "firn:RestoreTableTrash",
+};
+
 export interface JobRequests {
+  table: TableName;
   /** Resolves when the server has queued the job. */
   start: (job: RequestedJob, options?: Query) => Promise<void>;
   /** The job that was started last, and its state. */
@@ -44,6 +52,7 @@ export function useJobRequests(table: TableName): JobRequests {
     refetchInterval: ({ state }) => (isDenied(state.error) || isNotFound(state.error) ? false : POLL_MS),
   });
   return {
+    table,
     start: async (job, options) => void (await started.mutateAsync({ job, options })),
     job: last?.job,
     request: polled.data,

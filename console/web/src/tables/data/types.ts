@@ -79,6 +79,9 @@ export interface Trash {
   files?: number;
   bytes?: number;
   oldest_ms?: number;
+  /** With `check_undrop`, unless the table is too large to check. */
+  can_undrop?: boolean;
+  undrop_obstacle?: string;
 }
 
 export type Policy = Record<string, { value: string | null; source: string }>;
@@ -235,4 +238,28 @@ export interface LoadedTable {
   /** The number of all snapshots. `metadata` may list only the newest. */
   snapshots: number;
   built_in: boolean;
+}
+
+export interface ViewVersion {
+  "version-id": number;
+  "schema-id": number;
+  "timestamp-ms": number;
+  summary?: Record<string, string> | null;
+  /** Only those of the type "sql" are validated. */
+  representations: { type: string; sql: string; dialect: string }[];
+  "default-catalog"?: string | null;
+  "default-namespace": string[];
+}
+
+/** The catalog's response to the load of a view. */
+export interface LoadedView {
+  "metadata-location": string;
+  metadata: {
+    "view-uuid": string;
+    location: string;
+    "current-version-id": number;
+    versions: ViewVersion[];
+    schemas: Schema[];
+    properties?: Record<string, string> | null;
+  };
 }

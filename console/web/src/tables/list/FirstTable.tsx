@@ -1,13 +1,16 @@
 import { Stack } from "@mantine/core";
 
-import { CodeBlock, Panel, TextLink, UserText, useSession } from "../../shared";
+import { CodeBlock, Panel, TextLink, useAllowed, UserText, useSession } from "../../shared";
 import { firstTableProgram } from "../data/engines";
+import { need } from "../data/names";
 import classes from "../tables.module.css";
 
 /** `warehouse` is empty if the user has not chosen one. */
 export function FirstTable({ warehouse }: { warehouse: string }) {
   const { s3_endpoint: endpoint, region } = useSession();
   const table = { warehouse: warehouse || "lake", namespace: ["demo"], name: "cities" };
+  const create = warehouse ? need("s3tables:CreateTable", table) : { action: "s3:CreateBucket", bucket: "lake" };
+  if (!useAllowed({ create }).create) return null;
   return (
     <Panel
       title="Create your first table"

@@ -4,7 +4,7 @@ import { type FormEvent, useState } from "react";
 import { href, navigate, Panel } from "../../shared";
 import { parseTableName, tableHref } from "../data/names";
 
-export function OpenByName({ isAdmin }: { isAdmin: boolean }) {
+export function OpenByName() {
   const [name, setName] = useState("");
   const [isInvalid, setInvalid] = useState(false);
   const open = (event: FormEvent) => {
@@ -14,14 +14,8 @@ export function OpenByName({ isAdmin }: { isAdmin: boolean }) {
     else if (name.trim() && !name.includes("/")) navigate(href("/tables", { warehouse: name.trim() }));
     else setInvalid(true);
   };
-  const description = !isAdmin && (
-    <>
-      Listing all tables needs the right <code>firn:ListTables</code>, and their health needs <code>firn:GetTable</code>
-      . You can open any warehouse or table that your catalog rights cover.
-    </>
-  );
   return (
-    <Panel title="Open by name" description={description}>
+    <Panel title="Open by name" description="For a warehouse or table that these lists leave out.">
       <form onSubmit={open}>
         <Group gap="xs" align="flex-start">
           <TextInput

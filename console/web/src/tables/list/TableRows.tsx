@@ -25,6 +25,8 @@ import type { ListedTable } from "./useTableList";
 interface Summary extends Totals {
   updatedMs?: number;
   health: Health;
+  /** The user may list the table, but not open it. */
+  isClosed?: boolean;
 }
 
 async function summarize(table: ListedTable, signal: AbortSignal): Promise<Summary> {
@@ -37,7 +39,8 @@ async function summarize(table: ListedTable, signal: AbortSignal): Promise<Summa
   }
   const health: Health = { tone: "neutral", label: "Unknown", reason: `Health needs the right ${STATUS_RIGHT}.` };
   const metadata = (await ifVisible(loadFromCatalog(table, "refs", signal)))?.metadata;
-  return metadata ? { ...summaryTotals(metadata), updatedMs: metadata["last-updated-ms"], health } : { health };
+  if (metadata) return { ...summaryTotals(metadata), updatedMs: metadata["last-updated-ms"], health };
+  return { isClosed: true, health: { tone: "neutral", label: "Not shared", reason: "You can see only its name." } };
 }
 
 interface Row {
@@ -62,13 +65,16 @@ function HealthCell({ summary }: Row) {
   );
 }
 
-function NameCell({ table }: Row) {
+function NameCell({ table, summary }: Row) {
+  const name = (
+    <>
+      <UserText text={table.name} />
+      <VisuallyHidden> in {visibleText(`${table.warehouse}/${table.namespaceText}`)}</VisuallyHidden>
+    </>
+  );
   return (
     <>
-      <TextLink href={tableHref(table)}>
-        <UserText text={table.name} />
-        <VisuallyHidden> in {visibleText(`${table.warehouse}/${table.namespaceText}`)}</VisuallyHidden>
-      </TextLink>
+      {summary?.isClosed ? name : <TextLink href={tableHref(table)}>{name}</TextLink>}
       <Text size="xs" c="dimmed" hiddenFrom="sm" aria-hidden>
         <UserText text={`${table.warehouse}/${table.namespaceText}`} />
       </Text>

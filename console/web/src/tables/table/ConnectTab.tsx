@@ -1,7 +1,7 @@
 import { Checkbox, Stack, Tabs, Text } from "@mantine/core";
 import { useState } from "react";
 
-import { CodeBlock, Facts, Panel, UserText, useSession } from "../../shared";
+import { CodeBlock, Facts, isUsable, Panel, TextLink, UserText, useSession } from "../../shared";
 import { ENGINES } from "../data/engines";
 import type { TabProps } from "./tab";
 
@@ -21,6 +21,15 @@ function OtherCatalog({ name }: { name: string }) {
         ]}
       />
     </Panel>
+  );
+}
+
+function KeyAdvice() {
+  if (!isUsable(useSession(), "my-keys")) return "If you have none, ask an administrator.";
+  return (
+    <>
+      Your keys are under <TextLink href="/identity/my-keys">My keys</TextLink>.
+    </>
   );
 }
 
@@ -45,7 +54,7 @@ export function ConnectTab({ table, loaded }: TabProps) {
             <Stack gap="sm">
               <Text>
                 {engine.instructions(connection)} Replace <code>KEY</code> and <code>SECRET</code> with an access key
-                and its secret.
+                and its secret. <KeyAdvice />
               </Text>
               <CodeBlock label={`${engine.name} settings`} code={engine.settings(connection)} />
               {engine.canVend && (

@@ -83,7 +83,7 @@ export function ExpireButton(props: ExpiryProps) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <JobButton jobs={props.jobs} variant="default" size="xs" onClick={() => setOpen(true)}>
+      <JobButton job="expire" jobs={props.jobs} variant="default" size="xs" onClick={() => setOpen(true)}>
         Expire snapshots
       </JobButton>
       {isOpen && <ExpiryDialog {...props} onClose={() => setOpen(false)} />}

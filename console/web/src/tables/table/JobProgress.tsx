@@ -1,9 +1,10 @@
 // The buttons that start a table's jobs, and the progress of those jobs.
 import type { ButtonProps } from "@mantine/core";
 
-import { ErrorNotice, formatCount, Notice, Panel, ProgressBar, WriteButton } from "../../shared";
+import { ErrorNotice, formatCount, IfAllowed, Notice, Panel, ProgressBar, WriteButton } from "../../shared";
 import { jobName } from "../data/jobs";
-import type { JobRequests, RequestedJob } from "../data/requests";
+import { need } from "../data/names";
+import { JOB_RIGHTS, type JobRequests, type RequestedJob } from "../data/requests";
 import type { JobRecord, RunningJob } from "../data/types";
 import { JobResult, OUTCOMES } from "./JobResult";
 
@@ -18,10 +19,20 @@ function resultTitle(job: RequestedJob, outcome: JobRecord["outcome"]): string {
   return outcome === "unchanged" ? UNCHANGED[job] : `${jobName(job)} ${outcome === "failed" ? "failed" : "finished"}`;
 }
 
-/** Does nothing while a requested job runs. A disabled button would lose the focus. */
-export function JobButton({ jobs, onClick, ...props }: ButtonProps & { jobs: JobRequests; onClick: () => void }) {
+interface JobButtonProps extends ButtonProps {
+  job: RequestedJob;
+  jobs: JobRequests;
+  onClick: () => void;
+}
+
+/** Appears with the job's right. Does nothing while a requested job runs: a disabled button would lose the focus. */
+export function JobButton({ job, jobs, onClick, ...props }: JobButtonProps) {
   const busy = jobs.isBusy || undefined;
-  return <WriteButton {...props} aria-disabled={busy} data-disabled={busy} onClick={() => busy ?? onClick()} />;
+  return (
+    <IfAllowed to={need(JOB_RIGHTS[job], jobs.table)}>
+      <WriteButton {...props} aria-disabled={busy} data-disabled={busy} onClick={() => busy ?? onClick()} />
+    </IfAllowed>
+  );
 }
 
 function Progress({ label, progress }: { label: string; progress: RunningJob["progress"] }) {

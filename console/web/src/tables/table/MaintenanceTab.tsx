@@ -132,7 +132,7 @@ export function MaintenanceTab({ table, status, jobs }: Omit<TabProps, "loaded">
       {trash && <TrashPanel table={table} trash={trash} jobs={jobs} />}
       <History table={table} />
       {status.data?.fully_pinned !== undefined && <RowRetentionPanel table={table} policy={status.data.policy} />}
-      <PolicyPanel table={table} status={status} />
+      <PolicyPanel place={table} query={status} />
     </>
   );
 }

@@ -1,4 +1,5 @@
 import { NativeSelect, SimpleGrid, Text, TextInput } from "@mantine/core";
+import { useQueryClient, type UseQueryResult } from "@tanstack/react-query";
 import { useState } from "react";
 
 import {
@@ -6,6 +7,7 @@ import {
   type Column,
   DataTable,
   FormDialog,
+  IfAllowed,
   Notice,
   notify,
   Panel,
@@ -13,11 +15,9 @@ import {
   UserText,
   WriteButton,
 } from "../../shared";
-import { qualifiedName, type TableName } from "../data/names";
-import { STATUS_RIGHT, useReload } from "../data/queries";
+import { levelOf, need, type Place, qualifiedName } from "../data/names";
 import type { Policy } from "../data/types";
 import { throwWithLabels } from "./labels";
-import type { TabProps } from "./tab";
 
 interface Setting {
   name: string;
@@ -25,6 +25,7 @@ interface Setting {
   help: string;
   /** A valid value. A setting without one is a switch. */
   example?: string;
+  isForTablesOnly?: boolean;
   /** Applies if no policy has a value. */
   property?: [name: string, fallback: string];
 }
@@ -140,6 +141,7 @@ const SETTINGS: Setting[] = [
     label: "Extra location",
     help: "A folder outside the location that expiry also covers, or off.",
     example: "s3://lake/raw",
+    isForTablesOnly: true,
   },
 ];
 
@@ -154,6 +156,15 @@ const SOURCES: Record<string, string> = {
   "sort order": "Sort order",
 };
 
+function settingsOf(place: Place): Setting[] {
+  return SETTINGS.filter((setting) => !setting.isForTablesOnly || place.name !== undefined);
+}
+
+/** Whether the place itself has the value. The server does not tell a namespace from those above it. */
+function isOwn(place: Place, source: string | undefined): boolean {
+  return (source === "catalog" ? "warehouse" : source) === levelOf(place);
+}
+
 /** The settings whose changes can make the table lose snapshots or files. */
 const REMOVING = /^(managed|expire|orphans|trash_retention|delete_versions|exclusive_location|extra_location)/;
 
@@ -163,10 +174,15 @@ function canRemove(policy: Policy, name: string, value: string): boolean {
   return REMOVING.test(name) && value !== "off";
 }
 
-function SettingInput(props: { setting: Setting; policy: Policy; value: string; onChange: (value: string) => void }) {
-  const { setting, policy, value, onChange } = props;
+interface PolicyProps {
+  place: Place;
+  policy: Policy;
+}
+
+function SettingInput(props: PolicyProps & { setting: Setting; value: string; onChange: (value: string) => void }) {
+  const { place, setting, policy, value, onChange } = props;
   const { value: effective, source } = policy[setting.name] ?? {};
-  const inherited = source !== "table" && effective ? `Inherited: ${effective}` : undefined;
+  const inherited = !isOwn(place, source) && effective ? `Inherited: ${effective}` : undefined;
   const common = {
     label: setting.label,
     description: setting.help,
@@ -178,20 +194,22 @@ function SettingInput(props: { setting: Setting; policy: Policy; value: string; 
   return <NativeSelect {...common} data={[{ value: "", label: inherited ?? "Inherit" }, "on", "off"]} />;
 }
 
-function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Policy; onClose: () => void }) {
-  const reload = useReload(table);
+function PolicyDialog({ place, policy, onClose }: PolicyProps & { onClose: () => void }) {
+  const client = useQueryClient();
   const [edits, setEdits] = useState<Record<string, string>>({});
-  const stored = (name: string) => (policy[name]?.source === "table" ? (policy[name].value ?? "") : "");
+  const isNested = levelOf(place) === "namespace" && place.namespace.length > 1;
+  const stored = (name: string) => (isOwn(place, policy[name]?.source) ? (policy[name]?.value ?? "") : "");
   const changes = SETTINGS.flatMap(({ name }) => {
     const text = edits[name]?.trim();
-    return text === undefined || text === stored(name) ? [] : [[name, text || "default"] as const];
+    return text === undefined || (text === stored(name) && !isNested) ? [] : [[name, text || "default"] as const];
   });
   const save = async () => {
-    await admin
-      .post("tables/policy", { target: qualifiedName(table), ...Object.fromEntries(changes) })
+    const { warnings = [] } = await admin
+      .post<{ warnings?: string[] }>("tables/policy", { target: qualifiedName(place), ...Object.fromEntries(changes) })
       .catch(throwWithLabels(SETTINGS));
-    await reload();
-    notify("The policy is saved.");
+    // The places below inherit the change.
+    await Promise.all([["table-status"], ["admin"]].map((queryKey) => client.invalidateQueries({ queryKey })));
+    notify(["The policy is saved.", ...warnings].join(" "));
   };
   return (
     <FormDialog
@@ -206,11 +224,13 @@ function PolicyDialog({ table, policy, onClose }: { table: TableName; policy: Po
     >
       <Text size="sm" c="dimmed">
         An empty setting is inherited. A duration needs a unit: 90s, 12h or 7d.
+        {isNested && " A value may come from a namespace above. Only the settings that you edit are saved here."}
       </Text>
       <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
-        {SETTINGS.map((setting) => (
+        {settingsOf(place).map((setting) => (
           <SettingInput
             key={setting.name}
+            place={place}
             setting={setting}
             policy={policy}
             value={edits[setting.name] ?? stored(setting.name)}
@@ -243,7 +263,7 @@ function Value({ setting: { name, property }, policy }: { setting: Setting; poli
   );
 }
 
-function PolicyTable({ policy }: { policy: Policy }) {
+function PolicyTable({ place, policy }: PolicyProps) {
   const source = ({ name }: Setting) => policy[name]?.source ?? "";
   const columns: Column<Setting>[] = [
     { header: "Setting", cell: (setting) => setting.label },
@@ -260,23 +280,27 @@ function PolicyTable({ policy }: { policy: Policy }) {
       width: "36%",
     },
   ];
-  return <DataTable label="Policy" rows={SETTINGS} rowKey={({ name }) => name} columns={columns} />;
+  return <DataTable label="Policy" rows={settingsOf(place)} rowKey={({ name }) => name} columns={columns} />;
 }
 
-export function PolicyPanel({ table, status }: Pick<TabProps, "table" | "status">) {
+export function PolicyPanel({ place, query }: { place: Place; query: UseQueryResult<{ policy: Policy }> }) {
   const [isEditing, setEditing] = useState(false);
-  const policy = status.data?.policy;
+  const policy = query.data?.policy;
   const edit = policy && (
-    <WriteButton variant="default" size="xs" onClick={() => setEditing(true)}>
-      Edit policy
-    </WriteButton>
+    <IfAllowed to={need("firn:SetTablePolicy", place, "all")}>
+      <WriteButton variant="default" size="xs" onClick={() => setEditing(true)}>
+        Edit policy
+      </WriteButton>
+    </IfAllowed>
   );
+  const level = levelOf(place);
+  const description = level !== "table" && `The tables of this ${level} inherit these settings, and can override them.`;
   return (
-    <Panel title="Policy" actions={edit}>
-      <QueryState query={status} right={STATUS_RIGHT}>
-        {(data) => <PolicyTable policy={data.policy} />}
+    <Panel title="Policy" description={description} actions={edit}>
+      <QueryState query={query} right="firn:GetTablePolicy">
+        {(data) => <PolicyTable place={place} policy={data.policy} />}
       </QueryState>
-      {isEditing && policy && <PolicyDialog table={table} policy={policy} onClose={() => setEditing(false)} />}
+      {isEditing && policy && <PolicyDialog place={place} policy={policy} onClose={() => setEditing(false)} />}
     </Panel>
   );
 }

@@ -1,12 +1,12 @@
 import { Group } from "@mantine/core";
 
-import { type Column, CopyButton, DataTable, Facts, Panel, Time, UserText } from "../../shared";
-import { qualifiedName } from "../data/names";
+import { capitalize, type Column, CopyButton, DataTable, Facts, Panel, Time, UserText } from "../../shared";
+import { type Kind, qualifiedName } from "../data/names";
 import { currentSnapshot, idOf } from "../data/snapshots";
 import { Paged } from "../Paged";
 import type { TabProps } from "./tab";
 
-function copyable(label: string, value: string) {
+export function copyable(label: string, value: string) {
   const shown = (
     <Group gap={4} wrap="nowrap">
       <UserText text={value} mono />
@@ -21,11 +21,22 @@ const COLUMNS: Column<[string, string]>[] = [
   { header: "Value", cell: ([, value]) => <UserText text={value} mono /> },
 ];
 
+export function PropertiesPanel({ kind, values }: { kind: Kind; values: Record<string, string> | null | undefined }) {
+  const properties = Object.entries(values ?? {}).sort(([a], [b]) => a.localeCompare(b));
+  const [title, empty] = [`${capitalize(kind)} properties`, `The ${kind} has no properties.`];
+  return (
+    <Panel title={title}>
+      <Paged label="properties" rows={properties} size={100}>
+        {(rows) => <DataTable label={title} rows={rows} rowKey={([name]) => name} columns={COLUMNS} empty={empty} />}
+      </Paged>
+    </Panel>
+  );
+}
+
 export function PropertiesTab({ table, status, loaded }: TabProps) {
   const { metadata } = loaded;
   const current = currentSnapshot(metadata);
   const guard = loaded.built_in ? status.data?.guard : undefined;
-  const properties = Object.entries(metadata.properties ?? {}).sort(([a], [b]) => a.localeCompare(b));
   return (
     <>
       <Panel title="Details">
@@ -43,19 +54,7 @@ export function PropertiesTab({ table, status, loaded }: TabProps) {
           ]}
         />
       </Panel>
-      <Panel title="Table properties">
-        <Paged label="properties" rows={properties} size={100}>
-          {(rows) => (
-            <DataTable
-              label="Table properties"
-              rows={rows}
-              rowKey={([name]) => name}
-              columns={COLUMNS}
-              empty="The table has no properties."
-            />
-          )}
-        </Paged>
-      </Panel>
+      <PropertiesPanel kind="table" values={metadata.properties} />
     </>
   );
 }

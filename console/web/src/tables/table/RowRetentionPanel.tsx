@@ -9,6 +9,7 @@ import {
   DataTable,
   formatCount,
   FormDialog,
+  IfAllowed,
   Notice,
   notify,
   Panel,
@@ -16,7 +17,7 @@ import {
   UserText,
   WriteButton,
 } from "../../shared";
-import { qualifiedName, type TableName } from "../data/names";
+import { need, qualifiedName, type TableName } from "../data/names";
 import { useReload } from "../data/queries";
 import type { Policy, RetentionPreview } from "../data/types";
 import { JobResult } from "./JobResult";
@@ -141,7 +142,7 @@ export function RowRetentionPanel({ table, policy }: Props) {
     </Group>
   );
   return (
-    <Panel title="Row retention" actions={actions}>
+    <Panel title="Row retention" actions={<IfAllowed to={need("firn:SetTablePolicy", table)}>{actions}</IfAllowed>}>
       {isOn ? (
         <Text size="sm">
           <UserText text={`Rows are kept for ${policy.retain_rows?.value}${column ? ` by ${column}` : ""}.`} /> Their

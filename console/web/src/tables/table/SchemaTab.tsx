@@ -3,7 +3,7 @@ import { useState } from "react";
 
 import { type Column as TableColumn, DataTable, Panel, StatusBadge, UserText, visibleText } from "../../shared";
 import { type Column, currentSchema, flatten, sourceOf } from "../data/columns";
-import type { TableMetadata } from "../data/types";
+import type { Schema, TableMetadata } from "../data/types";
 import { Paged } from "../Paged";
 import classes from "../tables.module.css";
 import type { TabProps } from "./tab";
@@ -21,14 +21,8 @@ function ColumnName({ column, isIdentifier }: { column: Column; isIdentifier: bo
   );
 }
 
-function Columns({ metadata }: { metadata: TableMetadata }) {
-  const [chosen, setChosen] = useState("");
-  const schema = metadata.schemas.find((each) => String(each["schema-id"]) === chosen) ?? currentSchema(metadata);
+export function ColumnTable({ schema }: { schema: Schema | undefined }) {
   const identifiers = new Set(schema?.["identifier-field-ids"]);
-  const versions = metadata.schemas.map(({ "schema-id": id }) => ({
-    value: String(id),
-    label: `Schema ${id}${id === metadata["current-schema-id"] ? " (current)" : ""}`,
-  }));
   const columns: TableColumn<Column>[] = [
     { header: "Column", cell: (column) => <ColumnName column={column} isIdentifier={identifiers.has(column.id)} /> },
     {
@@ -43,6 +37,22 @@ function Columns({ metadata }: { metadata: TableMetadata }) {
     { header: "Id", cell: (column) => column.id, align: "right", wide: true },
     { header: "Description", cell: (column) => column.doc && <UserText text={column.doc} />, width: "40%" },
   ];
+  return (
+    <Paged label="columns" rows={flatten(schema?.fields ?? [])} size={200} resetOn={String(schema?.["schema-id"])}>
+      {(rows) => (
+        <DataTable label="Columns" rows={rows} rowKey={(row) => row.id} columns={columns} empty="No columns." />
+      )}
+    </Paged>
+  );
+}
+
+function Columns({ metadata }: { metadata: TableMetadata }) {
+  const [chosen, setChosen] = useState("");
+  const schema = metadata.schemas.find((each) => String(each["schema-id"]) === chosen) ?? currentSchema(metadata);
+  const versions = metadata.schemas.map(({ "schema-id": id }) => ({
+    value: String(id),
+    label: `Schema ${id}${id === metadata["current-schema-id"] ? " (current)" : ""}`,
+  }));
   const choice = versions.length > 1 && (
     <NativeSelect
       aria-label="Schema version"
@@ -54,11 +64,7 @@ function Columns({ metadata }: { metadata: TableMetadata }) {
   );
   return (
     <Panel title="Columns" actions={choice}>
-      <Paged label="columns" rows={flatten(schema?.fields ?? [])} size={200} resetOn={chosen}>
-        {(rows) => (
-          <DataTable label="Columns" rows={rows} rowKey={(row) => row.id} columns={columns} empty="No columns." />
-        )}
-      </Paged>
+      <ColumnTable schema={schema} />
     </Panel>
   );
 }

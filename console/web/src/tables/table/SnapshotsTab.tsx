@@ -11,11 +11,13 @@ import {
   Panel,
   StatusBadge,
   Time,
+  useAllowed,
   UserText,
   visibleText,
   WriteButton,
 } from "../../shared";
 import { SnapshotChart } from "../charts/SnapshotChart";
+import { need } from "../data/names";
 import {
   currentSnapshot,
   idOf,
@@ -165,8 +167,10 @@ export function SnapshotsTab({ table, status, loaded, jobs }: TabProps) {
   const columns = columnsFor(snapshots, references, setOpenId);
   const [target, setTarget] = useState<Snapshot>();
   const current = currentSnapshot(metadata);
+  const may = useAllowed({ commit: need("s3tables:UpdateTableMetadataLocation", table) });
   // Firn does not roll back the tables of another catalog.
-  if (loaded.built_in && current && snapshots.length > 1) columns.push(rollbackColumn(current, setTarget));
+  if (may.commit && loaded.built_in && current && snapshots.length > 1)
+    columns.push(rollbackColumn(current, setTarget));
   const policy = isDenied(status.error) ? undefined : status.data?.policy;
   const expire = policy && <ExpireButton table={table} policy={policy} jobs={jobs} />;
   const description =

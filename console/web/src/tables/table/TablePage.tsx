@@ -4,7 +4,6 @@ import type { ComponentType } from "react";
 
 import {
   ErrorNotice,
-  href,
   isDenied,
   isNotFound,
   type ManualPage,
@@ -12,17 +11,19 @@ import {
   PageTabs,
   QueryState,
   StatusBadge,
+  useAllowed,
   UserText,
-  useSession,
 } from "../../shared";
 import { healthOf } from "../data/jobs";
-import { joinLevels, qualifiedName, tableHref, type TableName } from "../data/names";
+import { crumbsOf, need, qualifiedName, tableHref, type TableName } from "../data/names";
 import { STATUS_RIGHT, useTableHistory, useTableMetadata, useTableStatus } from "../data/queries";
 import { useJobRequests } from "../data/requests";
 import type { LoadedTable, TableStatus } from "../data/types";
+import { TableActions } from "../manage/EntryActions";
 import { useFilesDenied } from "../rows/queries";
 import { AccessTab } from "./AccessTab";
 import { ConnectTab } from "./ConnectTab";
+import { REVIEW_RIGHT } from "./GrantsPanel";
 import { JobButton, JobProgress } from "./JobProgress";
 import { MaintenanceTab } from "./MaintenanceTab";
 import { PartitionsTab } from "./PartitionsTab";
@@ -77,9 +78,9 @@ function Content({ tab, isOffered, loaded, ...props }: ContentProps) {
 function useOfferedTabs(table: TableName, status: TabProps["status"], loaded: ContentProps["loaded"]): string[] {
   const history = useTableHistory(table, isDenied(status.error));
   const filesDenied = useFilesDenied(qualifiedName(table), loaded.data);
-  const mayReview = useSession().pages.includes("table-access");
+  const may = useAllowed({ review: need(REVIEW_RIGHT, table) });
   return [...TABS.keys()].filter((tab) => {
-    if (tab === "access") return mayReview && status.isSuccess && !!loaded.data?.built_in;
+    if (tab === "access") return may.review && status.isSuccess && !!loaded.data?.built_in;
     if (tab === "maintenance") return !isDenied(status.error) || history.isSuccess;
     return !isDenied(loaded.error) && !(tab === "rows" && filesDenied);
   });
@@ -94,23 +95,25 @@ export function TablePage({ table, tab }: { table: TableName; tab: string }) {
   const offered = useOfferedTabs(table, status, loaded);
   const current = tab !== "" && TABS.has(tab) ? tab : (offered[0] ?? "");
   const compact = (
-    <JobButton jobs={jobs} leftSection={<Combine size={16} />} onClick={() => compaction.mutate()}>
+    <JobButton job="compact" jobs={jobs} leftSection={<Combine size={16} />} onClick={() => compaction.mutate()}>
       Compact now
     </JobButton>
   );
-  const { warehouse } = table;
-  const namespace = joinLevels(table.namespace);
+  // A table whose metadata is lost can still be dropped.
+  const isBuiltIn = loaded.error ? known?.fully_pinned !== undefined : loaded.data?.built_in;
+  const actions = (
+    <>
+      {isBuiltIn && <TableActions table={table} metadata={loaded.data?.metadata} />}
+      {known && compact}
+    </>
+  );
   return (
     <>
       <PageHeader
         title={table.name}
-        crumbs={[
-          { label: "Tables", href: "/tables" },
-          { label: warehouse, href: href("/tables", { warehouse }) },
-          { label: namespace, href: href("/tables", { warehouse, namespace }) },
-        ]}
+        crumbs={crumbsOf(table)}
         description={known && <HealthLine status={known} />}
-        actions={known && compact}
+        actions={actions}
         manual={TABS.get(current)?.manual ?? "console.md#tables"}
       />
       <ErrorNotice error={compaction.error} right="firn:CompactTable" />

@@ -30,8 +30,8 @@ function Contents({ trash: { error, files, bytes = 0, oldest_ms: oldest, locatio
 export function TrashPanel({ table, trash, jobs }: { table: TableName; trash: Trash; jobs: JobRequests }) {
   const [asked, setAsked] = useState<"restore" | "empty">();
   const close = () => setAsked(undefined);
-  const button = (question: typeof asked, label: string) => (
-    <JobButton jobs={jobs} variant="default" size="xs" onClick={() => setAsked(question)}>
+  const button = (question: "restore" | "empty", label: string) => (
+    <JobButton job={`${question}-trash`} jobs={jobs} variant="default" size="xs" onClick={() => setAsked(question)}>
       {label}
     </JobButton>
   );
