@@ -365,10 +365,26 @@ def test_an_endless_list_stops_until_the_user_asks_for_more(console_server, open
     page = open_console(console_server, None)
     page.route("**/namespaces/db/tables?*", endless)
     page.goto(scope_path(rest.warehouse, "db"))
-    expect(region(page, "Tables")).to_contain_text("cover only the first 10,000")
+    expect(region(page, "Tables")).to_contain_text("stop after 10,000")
     assert len(pages) == 10
     button(page, "List more tables").click()
-    expect(region(page, "Tables")).to_contain_text("cover only the first 20,000")
+    expect(region(page, "Tables")).to_contain_text("stop after 20,000")
     type_into(page, "Search the namespace", "t20_999")
     expect(rows_of(page, "Tables")).to_have_count(1)
     assert [url.rpartition("=")[2] for url in pages] == ["", *map(str, range(1, 20))]
+
+
+def test_a_teams_tables_are_found_behind_many_pages_of_other_tables(console_server, open_console, rest):
+    lead, pages = make_user(console_server), []
+    rest.create_table("t")
+    assert grant(console_server, "admin", f"{rest.warehouse}/db", user=lead.name) == 200
+
+    def filtered(route):
+        pages.append(route.request.url)
+        route.fulfill(json={"tables": [], "next": str(len(pages))})
+
+    page = open_console(console_server, None, lead)
+    page.route(re.compile(r"/admin/v1/tables(\?|$)"), filtered)
+    page.goto("/tables")
+    expect(region(page, "Tables").get_by_role("link")).to_have_text([f"t in {rest.warehouse}/db"])
+    assert len(pages) == 40

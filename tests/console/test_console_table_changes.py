@@ -151,7 +151,7 @@ def test_a_limited_user_is_offered_only_what_it_may_read(console_server, open_co
         return page
 
     page = check([allow("firn:GetTable")], ["Maintenance"])
-    expect(page.get_by_role("heading", level=2)).to_have_text(["Schedule", "Holds", "Trash", "Policy"])
+    expect(page.get_by_role("heading", level=2)).to_have_text(["Schedule", "Holds", "Trash", "Row retention", "Policy"])
 
     reader = table_rights(table.warehouse, action=READ)
     metadata = ["Schema", "Partitions", "Snapshots", "Properties", "Connect"]

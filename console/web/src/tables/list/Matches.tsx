@@ -1,7 +1,7 @@
 import { Button, Group, Text } from "@mantine/core";
 import { type ReactNode, useMemo } from "react";
 
-import { formatCount, Loading, plural, QueryState } from "../../shared";
+import { Loading, plural, QueryState } from "../../shared";
 import { Paged } from "../Paged";
 import type { LongList } from "./useLongList";
 
@@ -29,7 +29,7 @@ export function Matches<Row>({ noun, list, search, textOf, size, right, children
       <Group gap="xs">
         <Text size="sm" c="dimmed" role="status">
           {search && matches.length === 0 ? `No ${noun} matches.` : plural(matches.length, noun)}
-          {list.listMore && ` · The list and the search cover only the first ${formatCount(all.length)}.`}
+          {list.listMore && ` · The list and the search stop after ${plural(all.length, noun)}.`}
         </Text>
         {list.listMore && (
           <Button variant="default" size="compact-xs" onClick={list.listMore}>

@@ -4,7 +4,7 @@ import { useEffect, useMemo, useState } from "react";
 import type { Page } from "../data/catalog";
 
 /** A list stops at either limit until the user asks for more. Pages can be empty, because the server filters them. */
-const ROWS_PER_ROUND = 10_000;
+export const ROWS_PER_ROUND = 10_000;
 const PAGES_PER_ROUND = 40;
 
 export interface LongList<Row> {

@@ -5,7 +5,7 @@ import { admin, isDenied, isNotFound, listReachable } from "../../shared";
 import { ifVisible, isAddressable, listEntries, listNamespaces } from "../data/catalog";
 import { joinLevels, parseTableName, type Place, qualifiedName, type TableName } from "../data/names";
 import type { TableListPage } from "../data/types";
-import { type LongList, useLongList } from "./useLongList";
+import { type LongList, ROWS_PER_ROUND, useLongList } from "./useLongList";
 
 /** The requests to the catalog that make one page of a walk. */
 const STEPS_PER_PAGE = 4;
@@ -96,9 +96,13 @@ export function useTableList(scope: Place | undefined): LongList<ListedTable> {
     (after, signal) => adminPage(scope, after, signal),
     needsAdmin,
   );
-  const needsWalk = !isNamespace && isDenied(fromAdmin.error);
-  const walked = useCatalogList(scope, needsWalk);
-  const list = needsWalk ? walked : needsAdmin ? fromAdmin : inNamespace;
+  // The admin API filters all tables, so it can reach the limit before it finds a team's. The catalog goes straight there.
+  const found = fromAdmin.data?.length ?? 0;
+  const isSparse = !!fromAdmin.listMore && found < ROWS_PER_ROUND;
+  const walked = useCatalogList(scope, !isNamespace && (isDenied(fromAdmin.error) || isSparse));
+  const isWalked = !isNamespace && (isDenied(fromAdmin.error) || (isSparse && (walked.data?.length ?? 0) > found));
+  const list = isWalked ? walked : needsAdmin ? fromAdmin : inNamespace;
   const data = useMemo(() => list.data && [...list.data].sort(compare), [list.data]);
-  return { ...list, data };
+  const isWalking = isSparse && !isNamespace && (walked.isLoadingMore || !(walked.data ?? walked.error));
+  return { ...list, data, isLoadingMore: list.isLoadingMore || isWalking };
 }
