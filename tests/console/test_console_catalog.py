@@ -258,7 +258,8 @@ def test_grants_are_given_and_revoked_within_the_users_own_scope(console_server,
         return covers
 
     def granted(user):
-        return [(row["level"], row["target"]) for row in admin_call(console_server, "GET", "grants", user=user.name)[1]["grants"]]
+        _, listed = admin_call(console_server, "GET", "grants", user=user.name)
+        return [(row["level"], row["target"]) for row in listed["grants"]]
 
     page = open_console(console_server, scope_path(warehouse))
     press(page, "link", "Access")
@@ -291,7 +292,7 @@ def walk(page, role):
         main = page.get_by_role("main")
         assert not re.search("denied|needs the right", main.inner_text(), re.IGNORECASE), path
         assert (main.get_by_role("alert").count(), main.get_by_role("region").count() > 0) == (0, True), path
-        found[path] = {name for name in main.get_by_role("button").all_inner_texts() if name not in ("", "Open", "Show")}
+        found[path] = set(main.get_by_role("button").all_inner_texts()) - {"", "Open", "Show"}
         links = main.locator("a[href^='/tables']").evaluate_all("(links) => links.map((a) => a.getAttribute('href'))")
         pending += links
         if "table=" not in path:

@@ -124,6 +124,7 @@ def check_snapshots(page, table):
         expected.append([f"{snapshot['committed_at']:%Y-%m-%d %H:%M:%S}", operation + marks,
                          change(summary, "data-files"), change(summary, "records"), summary["total-data-files"],
                          str(snapshot["snapshot_id"]), "Roll back" if expected else ""])
+    expect(page.get_by_role("button", name="Roll back").first).to_be_visible()
     assert cells(page, "Snapshots") == expected
     assert [row[1] for row in expected].count("Compaction by Firn") == 1
     assert cells(page, "Branches and tags") == [[name, kind, str(target)] for kind, name, target in refs]
