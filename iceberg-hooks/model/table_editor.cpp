@@ -13,6 +13,7 @@
 #include "firn/iceberg/expired_history.h"
 #include "firn/iceberg/future_times.h"
 #include "firn/iceberg/hold_property.h"
+#include "firn/iceberg/snapshot_index.h"
 #include "partitioning.h"
 #include "table_document.h"
 
