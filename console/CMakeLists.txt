@@ -21,6 +21,8 @@ firn_library(console
     server/embedded_files.h
     server/files.cpp
     server/files.h
+    server/folders.cpp
+    server/folders.h
     server/handler.cpp
     server/needs.cpp
     server/needs.h

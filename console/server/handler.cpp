@@ -12,6 +12,7 @@
 #include "files.h"
 #include "firn/base/json_reader.h"
 #include "firn/iam_api/web_sign_in.h"
+#include "folders.h"
 #include "oidc_sign_in.h"
 #include "own_keys.h"
 #include "reach.h"
@@ -82,6 +83,7 @@ ServiceResponse session_response(const Console& console, ConsoleRequest& request
                         {"s3_endpoint", request.s3_url()},
                         {"pages", usable_pages(request.access(), key_actions)},
                         {"key_actions", key_actions},
+                        {"creates_buckets", may_create_some_bucket(*session.principal, request.access())},
                         {"region", console.region},
                         {"version", console.version}});
 }
@@ -176,6 +178,14 @@ Task<ServiceResponse> show_writers(Console& console, ConsoleRequest& request) {
   co_return json_response(writers);
 }
 
+Task<ServiceResponse> show_folders(Console& /*console*/, ConsoleRequest& request) {
+  CO_TRY_LET(const ConsoleSession session, co_await request.authenticate());
+  const std::string bucket(request.parameter("bucket"));
+  json::object body;
+  CO_TRY_LET(body["prefixes"], co_await find_listable_prefixes(*session.principal, request.access(), bucket));
+  co_return json_response(body);
+}
+
 Task<ServiceResponse> show_reachable(Console& console, ConsoleRequest& request) {
   CO_TRY(co_await request.authenticate());
   CO_TRY_LET(const json::object reachable, co_await find_reachable(console.metadata, request));
@@ -227,6 +237,7 @@ constexpr auto kRoutes = std::to_array<Route>({
     {"GET", "/console/v1/session", "ConsoleGetSession", show_session},
     {"DELETE", "/console/v1/session", "ConsoleSignOut", sign_out},
     {"POST", "/console/v1/share", "ConsoleShare", share},
+    {"GET", "/console/v1/folders", "ConsoleGetFolders", show_folders},
     {"GET", "/console/v1/writers", "ConsoleGetWriters", show_writers},
     {"GET", "/console/v1/reachable", "ConsoleGetReachable", show_reachable},
     {"POST", "/console/v1/allowed", "ConsoleGetAllowed", show_allowed},

@@ -7,6 +7,7 @@ firn_library(policy
     condition.h
     minio_document.cpp
     minio_policy.cpp
+    named_resources.cpp
     parse.cpp
     pattern.cpp
     pattern.h
@@ -16,6 +17,7 @@ firn_library(policy
     statement.h
   HEADERS
     include/firn/policy/minio_actions.h
+    include/firn/policy/named_resources.h
     include/firn/policy/policy.h
     include/firn/policy/scoped_actions.h
   DEPS base

@@ -24,6 +24,7 @@ class CompiledPolicy : public Policy {
   std::string_view sid(std::uint32_t statement) const final;
   bool is_public() const final;
   bool uses_key(std::string_view prefix) const final;
+  const std::vector<Statement>& statements() const { return statements_; }
 
   /// A cheap test that rules out most statements without touching them. Each resource of a statement has one.
   struct Filter {

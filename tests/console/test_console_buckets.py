@@ -14,7 +14,6 @@ from harness.console_buckets import (
     button,
     cells_of,
     dialog,
-    keys_of,
     listed_names,
     make_bucket,
     object_path,
@@ -296,7 +295,7 @@ def test_a_tier_is_added_filled_by_a_rule_restored_from_and_removed(make_server,
 
 
 def test_a_user_with_one_folder_can_work_there_and_sees_which_rights_are_missing(console_server, open_console):
-    s3, bucket = make_bucket(console_server, {"home/ann/a.txt": b"mine", "home/bob/b.txt": b"secret"})
+    _, bucket = make_bucket(console_server, {"home/ann/a.txt": b"mine", "home/bob/b.txt": b"secret"})
     user = make_user(console_server, [
         allow("s3:ListBucket", f"arn:aws:s3:::{bucket}", Condition={"StringLike": {"s3:prefix": "home/ann/*"}}),
         allow("s3:GetObject", f"arn:aws:s3:::{bucket}/home/ann/*")])
@@ -309,17 +308,13 @@ def test_a_user_with_one_folder_can_work_there_and_sees_which_rights_are_missing
     page.keyboard.press("Enter")
     expect(listed_names(page)).to_have_text(["a.txt"])
 
-    press(page, "button", "Delete a.txt")
-    rejected(page, "Delete", "s3:DeleteObject")
-    page.keyboard.press("Escape")
-    assert len(keys_of(s3, bucket)) == 2
     press(page, "link", "a.txt")
     expect(page.locator("pre")).to_have_text("mine")
-    expect(panel(page, "Tags")).to_contain_text("s3:GetObjectTagging")
+    expect(main).not_to_contain_text(re.compile("Tags|Delete|denied"))
     screenshots(page, "object-restricted")
 
     for path, right in ((object_path(bucket, "home/bob/b.txt"), "s3:GetObject."),
-                        (f"/buckets/{bucket}", "s3:ListBucket."),
+                        (f"/buckets/{bucket}", "home/ann/"),
                         (f"/buckets/{bucket}/lifecycle", "s3:GetLifecycleConfiguration"), ("/tiers", "firn:ListTiers"),
                         (f"/buckets/{bucket}/settings", "s3:GetBucketPolicy")):
         visit(page, path)

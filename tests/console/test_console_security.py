@@ -89,6 +89,7 @@ def test_only_the_sign_in_routes_are_public(store):
     assert {name: client.request(method, path, json=body).status_code for method, path, name in console_routes()} == {
         "ConsoleListProviders": 200, "ConsoleStartOidc": 303, "ConsoleOidcSignIn": 303, "ConsoleSignIn": 401,
         "ConsoleGetSession": 401, "ConsoleSignOut": 204, "ConsoleShare": 401, "ConsoleGetWriters": 401,
+        "ConsoleGetFolders": 401,
         "ConsoleGetReachable": 401, "ConsoleGetAllowed": 401, "ConsoleListKeys": 401, "ConsoleCreateKey": 401,
         "ConsoleRemoveKey": 401}
 

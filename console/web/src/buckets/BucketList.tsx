@@ -18,6 +18,7 @@ import {
   QueryState,
   TextLink,
   Time,
+  useSession,
   WriteButton,
 } from "../shared";
 import { type BucketEntry, bucketsQuery } from "./api/listing";
@@ -142,12 +143,10 @@ function OpenByName() {
 export function BucketList() {
   const buckets = useQuery(bucketsQuery);
   const [isCreating, setIsCreating] = useState(false);
-  const create = (
-    <IfAllowed to={{ action: "s3:CreateBucket", within: "some" }}>
-      <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
-        Create bucket
-      </WriteButton>
-    </IfAllowed>
+  const create = useSession().creates_buckets && (
+    <WriteButton leftSection={<Plus size={16} />} onClick={() => setIsCreating(true)}>
+      Create bucket
+    </WriteButton>
   );
   return (
     <>

@@ -11,6 +11,7 @@ export interface Session {
   pages: string[];
   /** The actions that the user can use on its own keys. */
   key_actions: string[];
+  creates_buckets: boolean;
   region: string;
   version: string;
 }
