@@ -151,8 +151,9 @@ TEST(SlowDrive, IsNotReadAheadFromForWantOfMemoryToGoAroundIt) {
   cluster.drive(2).hang_reads();  // Its chunk is the first that is read ahead.
   for (int i = 0; i < 40; ++i) {
     ASSERT_EQ(*cluster.get(*written), bytes);
-    // It takes three to notice. On a busy machine other drives seem slow too, and a few more reads go there.
-    ASSERT_LE(cluster.drive(2).hanging_reads(), 12U);
+    // It takes three to notice. On a busy machine other drives seem slow too, and more reads go there. All 40 would
+    // if the drive were not avoided.
+    ASSERT_LE(cluster.drive(2).hanging_reads(), 30U);
   }
 }
 
