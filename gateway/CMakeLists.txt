@@ -90,6 +90,13 @@ firn_library(gateway
     http/tls_context.h
     http/tls_transport.cpp
     http/transport.h
+    load/bucket_limits.cpp
+    load/load_meters.cpp
+    load/load_tally.cpp
+    load/request_tally.cpp
+    load/request_tally.h
+    load/throttle.cpp
+    load/throttle.h
     s3/authorization.cpp
     s3/authorization.h
     s3/bucket_region.h
@@ -211,6 +218,9 @@ firn_library(gateway
     include/firn/gateway/decision_causes.h
     include/firn/gateway/authorizer.h
     include/firn/gateway/bucket_access.h
+    include/firn/gateway/bucket_limits.h
+    include/firn/gateway/load_meters.h
+    include/firn/gateway/load_tally.h
     include/firn/gateway/quotas.h
     include/firn/gateway/client_auth.h
     include/firn/gateway/console.h

@@ -9,6 +9,7 @@
 
 #include "firn/base/ascii.h"
 #include "firn/base/numbers.h"
+#include "load/throttle.h"
 #include "s3/error_elements.h"
 #include "s3/header_value.h"
 
@@ -43,8 +44,9 @@ std::vector<std::string> announced_names(std::string_view list) {
 
 }  // namespace
 
-BodyReader::BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival)
-    : connection_(connection), on_arrival_(std::move(on_arrival)) {
+BodyReader::BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival,
+                       Throttle* throttle)
+    : connection_(connection), on_arrival_(std::move(on_arrival)), throttle_(throttle) {
   if (head.chunked()) framing_ = BodyFraming::chunked();
   if (head.content_length()) framing_ = BodyFraming::with_length(*head.content_length());
   length_bytes_ = head.content_length();
@@ -125,9 +127,20 @@ Task<std::size_t> BodyReader::read(MutableBytes into) {
   if (continue_wanted_ && !co_await send_continue()) {
     co_return fail(error(Errc::cancelled, "the client disconnected"));
   }
-  auto filled = co_await fill(into);
+  auto filled = co_await (throttle_ != nullptr && throttle_->limits_bytes() ? fill_paced(into) : fill(into));
   if (!filled) co_return fail(std::move(filled).error());
   co_return *filled;
+}
+
+Task<std::size_t> BodyReader::fill_paced(MutableBytes into) {
+  const std::uint64_t left = length_bytes_ ? *length_bytes_ - std::min(*length_bytes_, paced_bytes_) : into.size();
+  const std::uint64_t paid = co_await throttle_->await_bytes(left, Throttle::Direction::upload);
+  // The read that finds the end of the body needs no bytes.
+  if (paid > 0 && paid < into.size()) into = into.first(paid);
+  CO_TRY_LET(const std::size_t filled, co_await fill(into));
+  paced_bytes_ += filled;
+  throttle_->count_bytes(filled);
+  co_return filled;
 }
 
 Task<std::size_t> BodyReader::fill(MutableBytes into) {

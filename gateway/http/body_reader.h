@@ -21,7 +21,9 @@ namespace firn::gateway {
 class BodyReader final : public RequestBody {
  public:
   /// The body as HTTP frames it. `on_arrival` is called whenever a read takes bytes from the connection.
-  BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival);
+  /// `throttle` paces the reads, and must outlive this.
+  BodyReader(Connection& connection, const MessageHead& head, std::function<void()> on_arrival,
+             Throttle* throttle = nullptr);
   /// Waits until a small body of a known length is in the connection's buffer, unless the client expects 100 Continue.
   /// Call before the first read, which reports a failure.
   boost::asio::awaitable<void> buffer_if_small();
@@ -61,11 +63,13 @@ class BodyReader final : public RequestBody {
   std::uint64_t payload_left() const;
   Result<> finish();
   Task<std::size_t> fill(MutableBytes into);
+  Task<std::size_t> fill_paced(MutableBytes into);
   Error fail(Error failure);
   Error ended_early() const;
 
   Connection& connection_;
   const std::function<void()> on_arrival_;
+  Throttle* const throttle_;
   BodyFraming framing_;
   std::optional<AwsChunkedDecoder> aws_chunked_;
   std::optional<std::uint64_t> length_bytes_;
@@ -74,6 +78,7 @@ class BodyReader final : public RequestBody {
   std::optional<Hasher> hash_;
   std::optional<Error> failure_;  // Stays: a body that was wrong once is never right later.
   std::uint64_t received_bytes_ = 0;
+  std::uint64_t paced_bytes_ = 0;
   std::uint64_t framing_since_pause_bytes_ = 0;
   SteadyTime awaits_memory_since_ = SteadyTime::max();
   bool continue_wanted_ = false;

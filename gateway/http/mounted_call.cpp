@@ -19,6 +19,7 @@
 #include "firn/gateway/site_relay.h"
 #include "firn/identity/sessions.h"
 #include "firn/objects/body.h"
+#include "load/throttle.h"
 #include "s3/open_ended.h"
 #include "s3/request_access.h"
 #include "s3/request_body.h"
@@ -373,6 +374,11 @@ Task<Reply> MountedCall::respond() {
       CO_TRY(co_await request_.access->check(route.action, resource));
     } else if (!route.bucket.empty()) {
       co_await parts_.request.access->buckets().load(route.bucket);  // For ServiceRequest::authorize.
+    }
+    const KnownBucket* const bucket = parts_.request.access->buckets().loaded(route.bucket);
+    if (Throttle::limits(bucket) &&
+        (!route.handler_authorizes || request_.access->check_policies(route.action, resource))) {
+      CO_TRY(co_await parts_.request.throttle->admit_bucket(*bucket));
     }
     ServerContext& context = parts_.context;
     DocumentMemory& memory = request_.identity.anonymous() ? context.unverified_documents : context.documents;

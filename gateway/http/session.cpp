@@ -24,7 +24,6 @@
 namespace firn::gateway {
 namespace {
 
-constexpr std::string_view kMalformed = "Malformed";  // The operation name for an unparsable request.
 constexpr std::string_view kUnrouted = "Unknown";
 constexpr std::string_view kConsoleApi = "/api/";
 constexpr unsigned kFirstError = 400;
@@ -62,6 +61,7 @@ Session::Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Tra
   request_.documents = &context_.documents;
   request_.lifecycle = &context_.lifecycle;
   request_.access = &access_;
+  request_.throttle = &throttle_;
 }
 
 Session::~Session() { context_.metrics.connections().add(-1); }
@@ -81,6 +81,7 @@ boost::asio::awaitable<void> Session::run() {
 
 void Session::sweep(SteadyTime now, bool memory_is_short) {
   connection_.cut_if_late(now, memory_is_short);
+  if (is_serving_) tally(false);
   if (!request_.may_take_long || connection_.was_cut() || !early_.due(now)) return;
   if (!head_.http_1_1()) return;  // Knows no chunks.
   if (early_.begun()) {
@@ -153,6 +154,7 @@ boost::asio::awaitable<bool> Session::answer(HeadOutcome head) {
 
 boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) {
   Reply reply;
+  is_serving_ = true;
   if (head == HeadOutcome::complete) {
     if (begun && forwarding_.is_envelope()) begun = co_await unwrap_request();
     reply = co_await reply_to_request(begun);
@@ -160,12 +162,18 @@ boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) 
     reply = failure_reply(begun.error());
   }
   request_.may_take_long = false;  // From here on `send` alone writes.
-  connection_.input().shrink();    // The client may read the response slowly.
+  if (throttle_.limits_bytes()) {
+    if (const Result<> admitted = co_await throttle_.admit_reply(reply); !admitted)
+      reply = failure_reply(admitted.error());
+  }
+  connection_.input().shrink();  // The client may read the response slowly.
   keep_alive_ = reusable();
   const bool sent = co_await send(std::move(reply));
   move_to_end_of(sessions_.waiting);
   bool usable = sent && keep_alive_;
+  is_serving_ = false;
   record();
+  throttle_.finish();
   request_.identity.principal.reset();
   access_.reset({});
   if (usable && !body_->exhausted()) usable = co_await body_->drain(limits::kDrainBytesMax);
@@ -217,7 +225,7 @@ Result<> Session::begin_request() {
   input.consume(scanner_.head_bytes());
   if (!parsed) return parsed;
   operation_ = kUnrouted;
-  body_.emplace(connection_, head_, [this] { access_.buckets().expire_token(); });
+  body_.emplace(connection_, head_, [this] { access_.buckets().expire_token(); }, &throttle_);
   return read_target();
 }
 
@@ -291,6 +299,9 @@ boost::asio::awaitable<Reply> Session::reply_to_request(const Result<>& begun) {
       if (headers) cors_headers_ = *std::move(headers);
     }
     if (!operation) co_return failure_reply(operation.error());
+    if (const Result<> admitted = throttle_.limits_caller() ? co_await throttle_.admit_caller() : Unit{}; !admitted) {
+      co_return failure_reply(admitted.error());
+    }
     auto reply = co_await run_operation(**operation, request_);
     if (reply.code() == Errc::read_only_replica) reply = co_await forwarding_.as_retryable(reply.error());
     co_return reply ? std::move(*reply) : failure_reply(reply.error());
@@ -315,6 +326,9 @@ boost::asio::awaitable<Reply> Session::reply_from_mount() {
     const auto known = co_await call.authenticate();
     if (!known) co_return failure_reply(known.error(), is_credential_failure(known.error().code));
     if (!request_.identity.anonymous()) move_to_end_of(sessions_.busy);
+    if (const Result<> admitted = throttle_.limits_caller() ? co_await throttle_.admit_caller() : Unit{}; !admitted) {
+      co_return failure_reply(admitted.error());
+    }
     auto reply = co_await call.respond();
     if (!call.operation().empty()) operation_ = call.operation();
     error_code_ = call.error_code();
@@ -455,30 +469,6 @@ boost::asio::awaitable<void> Session::linger() {
     if (!result.moved()) co_return;
     discarded += result.bytes;
   }
-}
-
-void Session::record() {
-  const auto duration = context_.clock.steady_now() - begun_;
-  const std::uint64_t received_bytes = body_ ? body_->received_bytes() : 0;
-  context_.metrics.count({.operation = operation_,
-                          .status = status_,
-                          .received_bytes = received_bytes,
-                          .sent_bytes = sent_bytes_,
-                          .duration = duration});
-  if (operation_ == kMalformed) context_.metrics.malformed_requests().add();
-  if (access_.security().audit != nullptr || span_ || feed_.is_watched()) report(received_bytes, duration);
-  if (context_.access_log == nullptr) return;
-  context_.access_log->write({.time = request_.received_ms,
-                              .request_id = request_.request_id,
-                              .peer = peer_,
-                              .operation = operation_,
-                              .method = body_ ? head_.method_text() : std::string_view{},
-                              .raw_path = request_.raw_path,
-                              .access_key = request_.identity.access_key,
-                              .status = status_,
-                              .received_bytes = received_bytes,
-                              .sent_bytes = sent_bytes_,
-                              .duration = duration});
 }
 
 }  // namespace firn::gateway

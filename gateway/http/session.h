@@ -16,6 +16,8 @@
 #include "http/forwarding.h"
 #include "http/message_head.h"
 #include "http/server_context.h"
+#include "load/request_tally.h"
+#include "load/throttle.h"
 #include "s3/operation.h"
 #include "s3/request.h"
 #include "s3/request_access.h"
@@ -38,11 +40,11 @@ struct Sessions {
 ///
 /// Threads: the io thread that accepted the connection, for life.
 /// Memory: the read buffer (limits::kHeadBytesMax at most) and what the operation under way holds.
-class Session : public SessionHook {
+class Session : public SessionHook, private Throttle::Owner {
  public:
   /// Puts itself into `sessions`. `console` is null on the S3 port. All must outlive it.
   Session(ServerContext& context, Sessions& sessions, std::unique_ptr<Transport> transport, ConsolePort* console);
-  ~Session();
+  ~Session() override;
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
@@ -62,6 +64,7 @@ class Session : public SessionHook {
 
  private:
   enum class HeadOutcome : std::uint8_t { complete, malformed, ended };
+  static constexpr std::string_view kMalformed = "Malformed";  // The operation name for an unparsable request.
 
   boost::asio::awaitable<HeadOutcome> read_head();
   /// Serves one request. False if the connection cannot be reused.
@@ -112,6 +115,14 @@ class Session : public SessionHook {
   void report(std::uint64_t received_bytes, std::chrono::nanoseconds duration);
   void name_request();
   void move_to_end_of(SessionList& list);
+  /// Passes the request's totals so far to `firn top`.
+  void tally(bool has_ended);
+  /// A request that waits for a limit gives way to new connections.
+  void note_waiting(bool is_waiting) override {
+    if (is_linked()) move_to_end_of(is_waiting || request_.identity.anonymous() ? sessions_.waiting : sessions_.busy);
+  }
+  bool is_finishing() const override { return finishing_; }
+  bool is_closed() const override { return connection_.was_cut(); }
 
   ServerContext& context_;
   Sessions& sessions_;
@@ -125,6 +136,8 @@ class Session : public SessionHook {
   Request request_;
   DecisionLog decisions_;
   RequestAccess access_;
+  Throttle throttle_{request_, *this};
+  RequestTally tally_;
   Forwarding forwarding_;
   EarlyAnswer early_;
   trace::Span span_;
@@ -144,7 +157,8 @@ class Session : public SessionHook {
   std::uint64_t sent_bytes_ = 0;
   bool is_console_api_ = false;  // The path began with /api/, which `request_` no longer shows.
   bool keep_alive_ = true;
-  bool idle_ = false;  // Between requests, when closing loses nothing.
+  bool is_serving_ = false;  // From a request's head to the end of its response.
+  bool idle_ = false;        // Between requests, when closing loses nothing.
   bool finishing_ = false;
 };
 

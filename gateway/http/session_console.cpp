@@ -111,6 +111,8 @@ boost::asio::awaitable<Reply> Session::reply_with_archive() {
   move_to_end_of(sessions_.busy);
   Result<Reply> reply;
   try {
+    const Result<> admitted = throttle_.limits_caller() ? co_await throttle_.admit_caller() : Unit{};
+    if (!admitted) co_return failure_reply(admitted.error());
     reply = co_await download_archive({context_, *console_, request_, head_.host(), peer_});
   } catch (const std::exception& thrown) {
     reply = error(Errc::internal, std::string("exception: ") + thrown.what());

@@ -123,6 +123,40 @@ boost::asio::awaitable<Reply> Session::reply_while_starting() {
   co_return refuse();
 }
 
+void Session::record() {
+  const auto duration = context_.clock.steady_now() - begun_;
+  const std::uint64_t received_bytes = body_ ? body_->received_bytes() : 0;
+  context_.metrics.count({.operation = operation_,
+                          .status = status_,
+                          .received_bytes = received_bytes,
+                          .sent_bytes = sent_bytes_,
+                          .duration = duration});
+  tally(true);
+  if (operation_ == kMalformed) context_.metrics.malformed_requests().add();
+  if (access_.security().audit != nullptr || span_ || feed_.is_watched()) report(received_bytes, duration);
+  if (context_.access_log == nullptr) return;
+  context_.access_log->write({.time = request_.received_ms,
+                              .request_id = request_.request_id,
+                              .peer = peer_,
+                              .operation = operation_,
+                              .method = body_ ? head_.method_text() : std::string_view{},
+                              .raw_path = request_.raw_path,
+                              .access_key = request_.identity.access_key,
+                              .status = status_,
+                              .received_bytes = received_bytes,
+                              .sent_bytes = sent_bytes_,
+                              .duration = duration});
+}
+
+void Session::tally(bool has_ended) {
+  tally_.update(request_, operation_,
+                {.requests = has_ended ? 1U : 0U,
+                 .delayed = has_ended && throttle_.has_waited() ? 1U : 0U,
+                 .rejected = has_ended && throttle_.was_rejected() ? 1U : 0U,
+                 .received_bytes = body_ ? body_->received_bytes() : 0,
+                 .sent_bytes = sent_bytes_});
+}
+
 void Session::report(std::uint64_t received_bytes, std::chrono::nanoseconds duration) {
   const Identity& caller = request_.identity;
   const bool names_bucket = mount_ == nullptr && (console_ == nullptr || is_console_api_);

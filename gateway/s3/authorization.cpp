@@ -10,6 +10,7 @@
 #include "firn/base/try.h"
 #include "firn/metadata/sites.h"
 #include "firn/objects/store.h"
+#include "load/throttle.h"
 #include "s3/copy_source.h"
 #include "s3/fallbacks.h"
 #include "s3/further_rights.h"
@@ -142,6 +143,7 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     auto decided = access.decide_now(need);
     if (!decided || !*decided) CO_TRY(co_await check_own_action(request, need, std::move(decided)));
     if (operation.rules.callers != Callers::all) CO_TRY(co_await check_caller(request));
+    if (Throttle::limits(bucket)) CO_TRY(co_await request.throttle->admit_bucket(*bucket));
   }
   if (operation.method != Verb::options) CO_TRY(reject_missing_extensions(request));
   if (operation.scope == Scope::service || is_absent(operation)) co_return co_await operation.handle(request);
@@ -164,10 +166,13 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     CO_TRY(co_await metadata::check_writable(metadata_of(request), *found));
   }
   if (operation.rules.source == SourceRights::read) CO_TRY(co_await check_source_is_current(request));
+  const bool has_waited = found != nullptr && request.throttle->has_waited();
+  if (has_waited && operation.rules.bucket == BucketUse::deletes)
+    CO_TRY(co_await check_not_retired(request, found->id));
   const auto start = std::chrono::steady_clock::now();
   Result<Reply> reply = co_await operation.handle(request);
   request.quota_share.reset();
-  const bool is_slow = std::chrono::steady_clock::now() - start >= metadata::kRetirementDelay / 2;
+  const bool is_slow = has_waited || std::chrono::steady_clock::now() - start >= metadata::kRetirementDelay / 2;
   if (found != nullptr && is_slow && depends_on_contents(operation, reply)) {
     CO_TRY(co_await check_not_retired(request, found->id));
   }
@@ -227,6 +232,7 @@ Task<> authenticate_form(Request& request, FormSignature form) {
   assign_identity(request.identity, (*signer)->access_key, (*signer)->principal);
   request.access->arrival().signature = Arrival::Signed::in_form;
   request.access->arrival().is_version_2 = form.credential.empty();
+  if (request.throttle->limits_caller()) CO_TRY(co_await request.throttle->admit_caller());
   co_return Unit{};
 }
 
@@ -234,6 +240,8 @@ Task<> authorize_form(Request& request) {
   CO_TRY(reject_missing_extensions(request));
   const Need need{"s3:PutObject", {.bucket = request.bucket, .name = request.key}};
   CO_TRY(co_await request.access->require(need));
+  const KnownBucket* const bucket = request.access->buckets().loaded(request.bucket);
+  if (Throttle::limits(bucket)) CO_TRY(co_await request.throttle->admit_bucket(*bucket));
   co_return co_await check_further(request, further_needs(request));
 }
 

@@ -99,6 +99,21 @@ Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketI
       metadata::GetEntry{.scope = bucket, .kind = std::string(kSettingKind), .key = std::string(subresource)}, token);
 }
 
+Task<std::vector<metadata::BucketWithSetting>> list_buckets_with_setting(metadata::Client& client,
+                                                                         std::string_view subresource) {
+  std::vector<metadata::BucketWithSetting> rows;
+  for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
+    metadata::ListBucketsWithSetting query{.scope = metadata::group_scope(group), .key = std::string(subresource)};
+    for (bool more = true; more;) {
+      CO_TRY_LET(const auto page, co_await client.read(query));
+      more = page.truncated;
+      rows.insert(rows.end(), page.rows.begin(), page.rows.end());
+      if (!page.rows.empty()) query.after = page.rows.back().bucket.name;
+    }
+  }
+  co_return rows;
+}
+
 Task<> write_setting(objects::Store& store, BucketId bucket, std::string_view subresource, std::string value,
                      std::optional<metadata::Revision> expected) {
   using Action = metadata::EntryChange::Action;

@@ -3,8 +3,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "firn/metadata/entries.h"
+#include "firn/metadata/shared_bytes.h"
 #include "s3/request.h"
 
 namespace firn::gateway {
@@ -22,6 +24,10 @@ using metadata::kSettingKind;
 /// The stored entry, if the bucket has that setting. Errc::no_such_bucket.
 Task<std::optional<metadata::Entry>> read_setting(objects::Store& store, BucketId bucket, std::string_view subresource,
                                                   metadata::ReadToken token = {});
+
+/// Takes one query for each thousand such buckets in a metadata group.
+Task<std::vector<metadata::BucketWithSetting>> list_buckets_with_setting(metadata::Client& client,
+                                                                         std::string_view subresource);
 
 /// Replaces the setting. An empty `value` removes it. Errc::feature_level_required, and revision_mismatch if the entry
 /// does not have the `expected` revision.

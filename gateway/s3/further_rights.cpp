@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "firn/base/try.h"
+#include "load/throttle.h"
 #include "s3/access/new_object.h"
 #include "s3/copy_source.h"
 #include "s3/lock_headers.h"
@@ -42,6 +43,9 @@ void add_bucket_needs(const Request& request, std::vector<Need>& needs) {
     // A caller that may create any bucket gains nothing by recreating this one without its quota.
     const auto has = [&](std::string_view action) { return request.access->check_policies(action, {}).has_value(); };
     if (has_quota(request) && !has("s3:CreateBucket") && !has("admin:SetBucketQuota")) add("firn:ClearQuota");
+    if (Throttle::limits(request.access->buckets().loaded(request.bucket)) && !has("s3:CreateBucket")) {
+      needs.push_back({"firn:ClearLimit", {}});
+    }
   } else if (further == Further::notification) {
     add("s3:ListBucket");  // Events disclose keys.
   } else if (further == Further::replication) {

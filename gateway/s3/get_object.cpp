@@ -9,6 +9,7 @@
 #include "firn/gateway/site_relay.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
+#include "load/throttle.h"
 #include "s3/authorization.h"
 #include "s3/checksum_headers.h"
 #include "s3/conditions.h"
@@ -172,7 +173,9 @@ Task<Reply> get_object(Request& request) {
     CO_TRY(admit(request, found.object, customer_key));
     Answer answer = answer_for(request, found.object, version);
     if (!answer.range) co_return std::move(answer.reply);
-    if (request.relayed != nullptr && request.relayed->local_version == version_mark(request.key, found.object)) {
+    // The other site does not count the bytes that it sends.
+    const bool may_stay_local = request.relayed != nullptr && !request.throttle->limits_bytes();
+    if (may_stay_local && request.relayed->local_version == version_mark(request.key, found.object)) {
       request.local_range = answer.range;
     } else {
       CO_TRY_LET(auto reader, request.store->read(found, *answer.range, customer_key));

@@ -36,6 +36,7 @@ struct Operation;
 struct RelayedRequest;
 class RequestAccess;
 class SiteRelay;
+class Throttle;
 
 using Fields = boost::beast::http::fields;
 using Verb = boost::beast::http::verb;
@@ -106,6 +107,7 @@ struct Request {
   objects::Store* store = nullptr;
   DocumentMemory* documents = nullptr;        ///< Outlives the request.
   RequestAccess* access = nullptr;            ///< See s3/authorization.h.
+  Throttle* throttle = nullptr;               ///< Outlives the request.
   LifecycleCache* lifecycle = nullptr;        ///< Outlives the request.
   std::string_view source_address;            ///< The client's IP address.
   SiteRelay* relay = nullptr;                 ///< Null on the console's port, which serves only this site's state.

@@ -48,6 +48,10 @@ class RequestBuckets {
   boost::asio::awaitable<const KnownBucket*> load(std::string_view name);
   /// The same as `known`, without loading cached settings.
   const KnownBucket* loaded(std::string_view name) const;
+  /// The name of the first bucket that the request has looked up. Empty if that does not exist.
+  std::string_view first_existing() const {
+    return has_first_bucket_ && first_bucket_.found ? std::string_view(first_bucket_.name) : std::string_view();
+  }
 
  private:
   KnownBucket* find_noted(std::string_view name);

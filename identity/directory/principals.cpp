@@ -68,6 +68,7 @@ class Builder {
     for (const auto& [id, generation] : session_.origins) {
       const auto* const origin = records_.get<Entity>(record_key(RecordType::entity, id));
       if (origin == nullptr || !origin->enabled || origin->generation != generation) return gone();
+      add_load_limits(*origin);
     }
     add_key_limit();
     for (const Session::Limit& limit : session_.limits) add_session_limit(limit);
@@ -124,6 +125,7 @@ class Builder {
       if (group == nullptr || !std::get<Entity>(group->value).enabled) continue;
       add_policies_of(*group);
     }
+    add_load_limits(entity);
     if (!entity.boundary.empty()) add(principal_.limits.emplace_back(), find_policy(records_, entity.boundary));
     for (const auto& [name, value] : entity.tags)
       principal_.context.emplace_back(std::string(kTagPrefix) + name, value);
@@ -158,6 +160,7 @@ class Builder {
     }
     for (const Entity* const group : claimed_groups(RecordView<View>(records_), session_)) {
       add_policies_of(*records_.find(record_key(RecordType::entity, group->id)));
+      add_load_limit(*group);
     }
     return {};
   }
@@ -175,6 +178,20 @@ class Builder {
     add(principal_.policies, &record);
     for (const std::string& arn : std::get<Entity>(record.value).attached) {
       add(principal_.policies, find_policy(records_, arn));
+    }
+  }
+
+  void add_load_limit(const Entity& entity) {
+    if (!entity.load_limit.is_set()) return;
+    if (std::ranges::count(principal_.load_limits, entity.id, &ScopedLoadLimit::scope) > 0) return;
+    principal_.load_limits.push_back({entity.id, entity.load_limit});
+  }
+
+  void add_load_limits(const Entity& entity) {
+    add_load_limit(entity);
+    for (const std::string& id : entity.groups) {
+      const auto* const group = records_.get<Entity>(record_key(RecordType::entity, id));
+      if (group != nullptr && group->enabled) add_load_limit(*group);
     }
   }
 

@@ -79,6 +79,7 @@ Result<AccessSettings> AccessSettings::parse(const objects::BucketSettings& sett
   TRY_LET(parsed.owner_, decode_setting<StoredOwner>(settings, kOwnerSetting));
   TRY_LET(parsed.ownership_, decode_setting<StoredOwnership>(settings, kOwnershipSetting));
   TRY_LET(parsed.quota_, decode_setting<StoredQuota>(settings, kQuotaSetting));
+  TRY_LET(parsed.load_limit_, decode_setting<identity::LoadLimit>(settings, kLoadLimitSetting));
   TRY_LET(parsed.dialect_, decode_setting<metadata::StoredDialect>(settings, metadata::kDialectKey));
   TRY_LET(parsed.block_, decode_setting<PublicAccessBlock>(settings, kPublicBlockSetting));
   TRY_LET(parsed.system_tables_, decode_setting<SystemTableNames>(settings, kSystemTablesSetting));
@@ -173,18 +174,11 @@ Task<std::uint64_t> read_quota(objects::Store& store, BucketId bucket, metadata:
 }
 
 Task<std::vector<BucketQuota>> list_quotas(metadata::Client& client) {
+  CO_TRY_LET(const auto rows, co_await list_buckets_with_setting(client, kQuotaSetting));
   std::vector<BucketQuota> quotas;
-  for (metadata::GroupId group; group.value < client.groups(); ++group.value) {
-    metadata::ListBucketsWithSetting query{.scope = metadata::group_scope(group), .key = std::string(kQuotaSetting)};
-    for (bool more = true; more;) {
-      CO_TRY_LET(const auto page, co_await client.read(query));
-      more = page.truncated;
-      for (const metadata::BucketWithSetting& row : page.rows) {
-        query.after = row.bucket.name;
-        CO_TRY_LET(const StoredQuota quota, metadata::decode_value<StoredQuota>(row.setting));
-        if (quota.bytes != 0) quotas.push_back({row.bucket, quota.bytes, row.counted});
-      }
-    }
+  for (const metadata::BucketWithSetting& row : rows) {
+    CO_TRY_LET(const StoredQuota quota, metadata::decode_value<StoredQuota>(row.setting));
+    if (quota.bytes != 0) quotas.push_back({row.bucket, quota.bytes, row.counted});
   }
   co_return quotas;
 }

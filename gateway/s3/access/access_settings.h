@@ -17,6 +17,7 @@
 namespace firn::gateway {
 
 inline constexpr std::string_view kAclSetting = "acl";
+inline constexpr std::string_view kLoadLimitSetting = "loadLimit";
 inline constexpr std::string_view kOwnerSetting = "owner";
 inline constexpr std::string_view kOwnershipSetting = "ownershipControls";
 inline constexpr std::string_view kPolicySetting = "policy";
@@ -77,6 +78,7 @@ class AccessSettings final : public BucketAccess {
   const Acl& acl() const { return acl_; }
   /// 0 if the bucket has no quota.
   std::uint64_t quota_bytes() const { return quota_.bytes; }
+  const identity::LoadLimit& load_limit() const { return load_limit_; }
   /// Whether the policy or the bucket's ACL is public.
   bool is_public() const;
   /// The bucket's notification rules that select reads.
@@ -87,6 +89,7 @@ class AccessSettings final : public BucketAccess {
   StoredOwner owner_;
   StoredOwnership ownership_;
   StoredQuota quota_;
+  identity::LoadLimit load_limit_;
   metadata::StoredDialect dialect_;
   PublicAccessBlock block_;
   Acl acl_;

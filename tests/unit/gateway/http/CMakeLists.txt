@@ -4,6 +4,7 @@ firn_test(gateway_http_test
     body_framing_test.cpp
     connections_test.cpp
     early_answer_test.cpp
+    load_test.cpp
     message_head_test.cpp
     mounts_test.cpp
     service_endpoints_test.cpp

@@ -43,6 +43,13 @@ struct LdapEntry {
   friend bool operator==(const LdapEntry&, const LdapEntry&) = default;
 };
 
+/// The most load that a user, a group or a bucket may cause at one site. 0: no limit.
+struct LoadLimit {
+  std::uint64_t requests_per_second = 0, bytes_per_second = 0;
+
+  bool is_set() const { return requests_per_second != 0 || bytes_per_second != 0; }
+};
+
 struct Entity {
   EntityKind kind = EntityKind::user;
   std::string account, name;
@@ -59,6 +66,7 @@ struct Entity {
   std::uint32_t max_session_seconds = 3600;
   std::uint64_t generation = 0;  ///< Raising it ends all sessions.
   std::optional<LdapEntry> ldap = {};
+  LoadLimit load_limit = {};  ///< Set from feature level 5 on. The members of a group share it.
 };
 
 /// An entity that is created with `ldap` gets such an id. Release 0.2.0 drops that member, but keeps the id.

@@ -68,6 +68,11 @@ struct NamedPolicy {
   policy::PolicyPtr policy;
 };
 
+struct ScopedLoadLimit {
+  std::string scope;  ///< Equal for all requests that share the limit, on every node.
+  LoadLimit limit;
+};
+
 /// A caller with its current rights. Immutable.
 struct Principal {
   Subject subject = Subject::user;
@@ -84,6 +89,8 @@ struct Principal {
   /// For temporary credentials, itself. Otherwise the session that this caller would get, without times. A derived
   /// session starts as a copy and only adds limits, so it never has more rights.
   Session session;
+  /// Those of its user and groups. A role session has those of the user who assumed the role.
+  std::vector<ScopedLoadLimit> load_limits = {};
 
   bool is_temporary() const { return session.expires_ms != 0; }
 };
