@@ -6,6 +6,8 @@ firn_library(admin
     cluster_summary.cpp
     identity_request.cpp
     identity_request.h
+    load/peer_figures.cpp
+    load/peer_figures.h
     minio_metrics/page.cpp
     minio_metrics/page.h
     minio_metrics/samples.cpp
@@ -45,6 +47,8 @@ firn_library(admin
     routes/peers.h
     routes/policies.cpp
     routes/quotas.cpp
+    routes/limits.cpp
+    routes/top.cpp
     routes/recovery.cpp
     routes/remote_catalogs.cpp
     routes/replication_targets.cpp

@@ -17,6 +17,7 @@ using JsonTask = Task<boost::json::object>;
 JsonTask get_status(Node&, health::Monitor&, backup::Service&, bucket_backup::Backups&, const replication::Services&);
 JsonTask get_traffic(const RouteRequest&, const TrafficHistory&, Cluster*);
 JsonTask poll_requests(const RouteRequest&, Cluster*);
+JsonTask get_top(const RouteRequest&, Cluster*);
 JsonTask get_diagnostics(const config::Config&);
 JsonTask get_usage(const RouteRequest&, objects::Store&, iceberg::TableCommands&, identity::Directory&);
 JsonTask list_background_jobs(const jobs::Runner&, Cluster*);
@@ -98,6 +99,9 @@ JsonTask set_bucket_dialect(const RouteRequest&, objects::Store&);
 JsonTask set_delta_protection(const RouteRequest&, objects::Store&);
 JsonTask get_quota(const RouteRequest&, objects::Store&);
 JsonTask change_quota(const RouteRequest&, objects::Store&);
+JsonTask list_limits(identity::Directory&, objects::Store&);
+JsonTask change_bucket_limit(const RouteRequest&, objects::Store&);
+JsonTask change_entity_limit(const RouteRequest&, identity::Directory&, metadata::Client&);
 JsonTask get_kms_status(kms::Keys*);
 JsonTask dismiss_kms_keys(kms::Keys*);
 JsonTask rotate_kms_keys(const RouteRequest&, kms::Keys*);
@@ -178,6 +182,7 @@ constexpr unsigned kAccepted = 202;
 constexpr Route kRoutes[]{
     {"GET", "status", "firn:GetStatus", respond<get_status>},
     {"GET", "traffic", "firn:GetTraffic", respond<get_traffic>},
+    {"GET", "top", "firn:GetLoad", respond<get_top>},
     {"GET", "trace", "firn:TraceRequests", respond<poll_requests>},
     {"GET", "diagnostics", "firn:GetDiagnostics", respond<get_diagnostics>},
     {"GET", "usage", "firn:GetUsage", respond<get_usage>, On::handler},
@@ -322,6 +327,13 @@ constexpr Route kRoutes[]{
     {"GET", "quotas/{name}", "firn:GetQuota", respond<get_quota>, On::bucket},
     {"PUT", "quotas/{name}", "firn:SetQuota", respond<change_quota>, On::bucket},
     {"DELETE", "quotas/{name}", "firn:ClearQuota", respond<change_quota>, On::bucket},
+    {"GET", "limits", "firn:ListLimits", respond<list_limits>},
+    {"PUT", "limits/buckets/{name}", "firn:SetLimit", respond<change_bucket_limit>},
+    {"DELETE", "limits/buckets/{name}", "firn:ClearLimit", respond<change_bucket_limit>},
+    {"PUT", "limits/users/{name}", "firn:SetLimit", respond<change_entity_limit>},
+    {"DELETE", "limits/users/{name}", "firn:ClearLimit", respond<change_entity_limit>},
+    {"PUT", "limits/groups/{name}", "firn:SetLimit", respond<change_entity_limit>},
+    {"DELETE", "limits/groups/{name}", "firn:ClearLimit", respond<change_entity_limit>},
     {"GET", "kms", "firn:GetKmsStatus", respond<get_kms_status>},
     {"POST", "kms/rotate", "firn:RotateKmsKeys", respond<rotate_kms_keys>},
     {"POST", "kms/dismiss", "firn:DismissKmsKeys", respond<dismiss_kms_keys>},

@@ -14,6 +14,7 @@
 #include "firn/node/background_jobs.h"
 #include "firn/node/drives/space_budget.h"
 #include "health/monitor.h"
+#include "load/peer_figures.h"
 #include "rollout_gate.h"
 #include "space/trend.h"
 
@@ -75,6 +76,10 @@ health::Monitor& StatusWatch::monitor(const MountedServices& services) {
 void StatusWatch::start() {
   spawn_quiet(node_.runtime().io(0), run());
   if (node_.cluster() == nullptr) return;
+  boost::asio::post(node_.runtime().io(0), [this, &cluster = *node_.cluster()] {
+    cluster.heartbeats().on_question([this](std::string_view question) { return answer_peer(question, traffic_); });
+    node_.jobs().runner().add(load_share_job(cluster));
+  });
   rollout_ = std::make_unique<RolloutGate>(node_, *health_);
   rollout_->start();
 }

@@ -1,7 +1,6 @@
 #include "status/status.h"
 
 #include <boost/json/array.hpp>
-#include <cmath>
 
 #include "firn/admin/traffic_history.h"
 #include "firn/backup/service.h"
@@ -9,30 +8,11 @@
 #include "firn/node/cluster.h"
 #include "firn/node/node.h"
 #include "firn/replication/site_admin.h"
+#include "load/peer_figures.h"
 #include "route.h"
 #include "routes/bucket_backups.h"
 
 namespace firn::server {
-namespace {
-
-boost::json::object sample_json(const TrafficHistory::Sample& sample) {
-  boost::json::object json{{"end_ms", sample.end_ms},
-                           {"duration_ms", sample.duration.count()},
-                           {"requests", sample.requests},
-                           {"client_errors", sample.client_errors},
-                           {"server_errors", sample.server_errors},
-                           {"received_bytes", sample.received_bytes},
-                           {"sent_bytes", sample.sent_bytes},
-                           {"latency_ms", nullptr}};
-  if (const auto& latency = sample.latency) {
-    const auto ms = [](double seconds) { return std::round(seconds * 1e6) / 1e3; };
-    json["latency_ms"] = boost::json::object{
-        {"p50", ms(latency->p50_seconds)}, {"p90", ms(latency->p90_seconds)}, {"p99", ms(latency->p99_seconds)}};
-  }
-  return json;
-}
-
-}  // namespace
 
 Task<boost::json::object> get_status(Node& node, health::Monitor& health, backup::Service& backups,
                                      bucket_backup::Backups& bucket_backups, const replication::Services& sites) {
@@ -61,14 +41,19 @@ Task<boost::json::object> get_traffic(const RouteRequest& request, const Traffic
   if (const std::string given = request.http.parameter("after_ms"); !given.empty()) {
     CO_TRY_LET(after_ms, parse_number(given, "after_ms"));
   }
-  boost::json::array samples;
-  for (const auto& sample : history.samples()) {
-    if (static_cast<std::uint64_t>(sample.end_ms) > after_ms) samples.push_back(sample_json(sample));
-  }
   boost::json::object json{{"node", nullptr},
                            {"interval_ms", std::chrono::milliseconds(TrafficHistory::kInterval).count()},
-                           {"samples", std::move(samples)}};
+                           {"samples", own_traffic(history, after_ms)}};
   if (cluster != nullptr) json["node"] = cluster->own().value;
+  if (request.http.parameter("peers") != "true") co_return json;
+  const boost::json::object question{{"about", "traffic"}, {"after_ms", after_ms}};
+  PeerFigures figures = co_await ask_peers(cluster, question);
+  boost::json::array& peers = json["peers"].emplace_array();
+  for (auto& [node, answer] : figures.answers) {
+    answer["node"] = node.value;
+    peers.push_back(std::move(answer));
+  }
+  json["silent_nodes"] = std::move(figures.silent_nodes);
   co_return json;
 }
 

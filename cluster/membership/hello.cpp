@@ -119,6 +119,8 @@ constexpr Field<Hello> kHeartbeatFields[]{
     field<&Hello::closed_drives>("closed_drives", if_set),
     field<&Hello::busy>("busy", if_set),
     field<&Hello::wants_report>("wants_report", if_set),
+    field<&Hello::question>("question", if_set),
+    field<&Hello::answer>("answer", if_set),
 };
 
 /// A NodeState on the wire.

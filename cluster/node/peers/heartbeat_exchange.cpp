@@ -99,6 +99,7 @@ Result<std::string> HeartbeatExchange::respond(NodeId from, std::string_view req
     }
   }
   Hello reply = hello(from);
+  if (asker && !asker->question.empty() && answer_) reply.answer = answer_(asker->question);
   if (asker && asker->wants_report) {
     const std::lock_guard lock(mutex_);
     reply.report = report_;
@@ -167,8 +168,9 @@ std::vector<Hello> HeartbeatExchange::newcomers() const {
   return all;
 }
 
-Task<Hello> HeartbeatExchange::ask(NodeId node, bool with_report) {
-  const Hello request = as_request(hello(node), with_report);
+Task<Hello> HeartbeatExchange::ask(NodeId node, bool with_report, std::string question) {
+  Hello request = as_request(hello(node), with_report);
+  request.question = std::move(question);
   CO_TRY_LET(const std::string text, co_await transport_->hello(node, encode(request), kHelloDeadline));
   CO_TRY_LET(auto hello, decode_hello(text));
   if (hello.node != node) {
@@ -179,10 +181,11 @@ Task<Hello> HeartbeatExchange::ask(NodeId node, bool with_report) {
   co_return hello;
 }
 
-boost::asio::awaitable<std::map<NodeId, Result<Hello>>> HeartbeatExchange::ask_all(bool with_reports) {
+boost::asio::awaitable<std::map<NodeId, Result<Hello>>> HeartbeatExchange::ask_all(bool with_reports,
+                                                                                   std::string question) {
   std::vector<Task<Hello>> tasks;
   const std::vector<NodeId> asked = roster_.others(own_);
-  for (const NodeId id : asked) tasks.push_back(ask(id, with_reports));
+  for (const NodeId id : asked) tasks.push_back(ask(id, with_reports, question));
   auto results = co_await gather(runtime_, std::move(tasks));
   std::map<NodeId, Result<Hello>> answers;
   for (std::size_t i = 0; i < asked.size(); ++i) answers.emplace(asked[i], std::move(results[i]));

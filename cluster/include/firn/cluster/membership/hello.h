@@ -81,6 +81,8 @@ struct Hello {
   bool busy = false;  ///< Its requests wait for drives (RequestLoad). The leader also says so for any other node.
   bool wants_report = false;
   std::optional<NodeReport> report = {};  ///< Only in the response to a node that wants it.
+  /// A request for figures of the node's load, and the response to it. Both are JSON. Release 0.4.0 does not respond.
+  std::string question = {}, answer = {};
 };
 
 /// Leaves out what is only read from responses.

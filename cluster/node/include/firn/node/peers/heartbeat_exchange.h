@@ -34,7 +34,7 @@ class HeartbeatExchange {
   /// Call it before the first request.
   void connect(metadata::PeerTransport& transport) { transport_ = &transport; }
   /// Collects a heartbeat from every other node.
-  boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all(bool with_reports = false);
+  boost::asio::awaitable<std::map<NodeId, Result<Hello>>> ask_all(bool with_reports = false, std::string question = {});
   /// Handles a request of a peer that has a number.
   Result<std::string> respond(NodeId from, std::string_view request);
   /// This node's heartbeat response to `asker`.
@@ -47,6 +47,8 @@ class HeartbeatExchange {
   void on_hello(std::function<void(Hello&)> complete);
   /// Replaces the report that this node sends to peers on request.
   void set_report(NodeReport report);
+  /// `answer` runs on io thread 0, for each request that has a Hello::question. Call this on that thread.
+  void on_question(std::function<std::string(std::string_view)> answer) { answer_ = std::move(answer); }
 
   /// Until there is a map, these counts tell each peer which drives are its own. There is one for each listed node.
   void set_drive_counts(std::vector<std::uint16_t> counts);
@@ -64,7 +66,7 @@ class HeartbeatExchange {
  private:
   /// Compares the peer's release, keys and clock with this node's.
   Result<> compare(const Hello& peer);
-  Task<Hello> ask(NodeId node, bool with_report);
+  Task<Hello> ask(NodeId node, bool with_report, std::string question);
 
   Runtime& runtime_;
   const NodeId own_;
@@ -74,6 +76,7 @@ class HeartbeatExchange {
   RootComparison roots_;
   ClockComparison clocks_;
   ReleaseGate releases_;
+  std::function<std::string(std::string_view)> answer_;
   mutable std::mutex mutex_;
   Hello facts_;                    // Guarded by mutex_, as are all that follow.
   std::map<NodeId, Hello> asked_;  ///< Heartbeats from nodes that are not in the map.
