@@ -64,6 +64,8 @@ SCRIPTS = {
         verify --attach => No problems found.
         fsck => No problems found.
         fsck --attach => No problems found.
+        check => No problems found.
+        top => REQUESTS/S
     """,
     "backups": """
         metadata backup {folder}/one.backup => Wrote
@@ -87,6 +89,9 @@ SCRIPTS = {
         quota set media 1GiB
         quota show media => 1.0 GiB
         quota clear media
+        limit set media --requests 1000
+        limit list => 1000
+        limit clear media
         lifecycle check media
         bucket delete media
         ! bucket show media

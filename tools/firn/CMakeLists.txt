@@ -43,6 +43,9 @@ firn_library(cli
     commands/prepare.cpp
     commands/prepare.h
     commands/quota.cpp
+    commands/limit.cpp
+    commands/top.cpp
+    commands/check.cpp
     commands/raise_level.cpp
     commands/recover.cpp
     commands/replication_target.cpp

@@ -5,7 +5,7 @@
 namespace firn::cli {
 
 // Each is defined in a file under commands/.
-extern const Command kStatus, kUsage, kJobs, kTrace, kScrub, kVerify, kFsck;
+extern const Command kStatus, kUsage, kJobs, kTop, kTrace, kCheck, kScrub, kVerify, kFsck;
 extern const Command kReplaceDrive, kAddDrive, kDrainDrive, kRetireDrive, kDrainNode, kRetireNode, kRaiseLevel;
 extern const Command kInit, kPrepare, kRecover, kErasurePlan, kErasureSet;
 extern const Command kBackup, kListBackups, kRestore, kForceMembership, kBecomeCluster;
@@ -30,7 +30,7 @@ extern const Command kSupportBundle, kCompletion, kManual, kHelp, kVersion;
 // Each returns whole groups.
 using Commands = std::span<const Command>();
 Commands bucket_commands, account_commands, entity_commands, grant_commands, policy_commands, credential_commands,
-    ldap_commands, quota_commands, kms_commands;
+    ldap_commands, quota_commands, limit_commands, kms_commands;
 
 namespace {
 
@@ -53,7 +53,9 @@ constexpr std::array kCommands{
     &kStatus,
     &kUsage,
     &kJobs,
+    &kTop,
     &kTrace,
+    &kCheck,
     &kScrub,
     &kVerify,
     &kFsck,
@@ -162,7 +164,7 @@ constexpr Option kGlobalOptions[]{
 std::vector<const Command*> collect_commands() {
   std::vector<const Command*> all(kCommands.begin(), kCommands.end());
   for (Commands* groups : {bucket_commands, account_commands, entity_commands, grant_commands, policy_commands,
-                           credential_commands, ldap_commands, quota_commands, kms_commands}) {
+                           credential_commands, ldap_commands, quota_commands, limit_commands, kms_commands}) {
     for (const Command& command : groups()) all.push_back(&command);
   }
   all.insert(all.end(), {&kSupportBundle, &kCompletion, &kManual, &kHelp, &kVersion});
@@ -186,8 +188,8 @@ std::vector<const Command*> commands_in(std::string_view group) {
 
 std::vector<CommandTopic> command_topics() {
   return {
-      {"Health", {"status", "usage", "jobs", "trace", "support-bundle"}},
-      {"Buckets", {"bucket", "quota", "lifecycle", "tier", "event-target", "kms"}},
+      {"Health", {"status", "usage", "jobs", "top", "trace", "support-bundle"}},
+      {"Buckets", {"bucket", "quota", "limit", "lifecycle", "tier", "event-target", "kms"}},
       {"Tables", {"table", "catalog"}},
       {"Users and access", {"user", "grant", "revoke", "grants", "key", "group", "role", "policy", "account"}},
       {"Identity providers", {"oidc", "ldap"}},
@@ -195,7 +197,7 @@ std::vector<CommandTopic> command_topics() {
       {"Drives and nodes",
        {"add-drive", "replace-drive", "drain-drive", "retire-drive", "drain-node", "retire-node", "erasure", "init",
         "prepare", "raise-level"}},
-      {"Checks and recovery", {"scrub", "verify", "fsck", "backup", "recover", "metadata", "deletion"}},
+      {"Checks and recovery", {"check", "scrub", "verify", "fsck", "backup", "recover", "metadata", "deletion"}},
       {"Help", {"help", "version", "manual", "completion"}},
   };
 }
