@@ -18,6 +18,8 @@ constexpr std::size_t kReachableMax = 1000;
 /// Each page is useful with any of its actions.
 constexpr auto kPageActions = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"all-buckets", "s3:ListAllMyBuckets"},
+    {"load", "firn:GetLoad"},
+    {"load", "firn:ListLimits"},
     {"tiers", "firn:ListTiers"},
     {"sites", "firn:GetSiteStatus"},
     {"sites", "firn:ListReplicationTargets"},
@@ -61,7 +63,6 @@ boost::json::array usable_pages(const gateway::Access& access, const boost::json
   };
   if (std::ranges::any_of(key_actions, lists)) pages.emplace_back("my-keys");
   if (access.check_policies("firn:ListTables", {.any_key = true})) pages.emplace_back("tables");
-  if (access.check_policies("firn:ReviewAccess", {.any_key = true})) pages.emplace_back("table-access");
   return pages;
 }
 

@@ -265,11 +265,12 @@ def test_a_cluster_shows_a_node_that_is_down_and_a_drain(make_cluster, open_cons
     expect(health).to_have_text(HEALTHY)
     expect(rows(page, "Nodes").filter(has_text="this node")).to_contain_text(f"{here.host}:{here.port}")
     expect(rebalance).to_contain_text("The drives are balanced.")
-    expect(region(page, "Traffic")).to_contain_text(f"to node {here.number} only")
+    expect(region(page, "Traffic")).to_contain_text("to all nodes, for")
 
     stopped.kill()
     expect(health).to_contain_text(f"Node {stopped.number} is unreachable")
     expect(health.get_by_role("status")).to_have_count(1)
+    expect(region(page, "Traffic")).to_contain_text(f"to all nodes except {stopped.number},")
     for row, drive in enumerate(stopped.drives):
         expect(rows(page, "Drives").nth(row)).to_contain_text(
             re.compile(rf"{stopped.number}Offlinesince {TIME}.+{re.escape(str(drive))}"))

@@ -9,6 +9,7 @@ const pages = new Map<string, React.ComponentType>([
   ["", Overview],
   ["buckets", lazy(() => import("../buckets/BucketsApp"))],
   ["tables", lazy(() => import("../tables/TablesApp"))],
+  ["load", lazy(() => import("../load/LoadApp"))],
   ["tiers", lazy(() => import("../tiers/TiersApp"))],
   ["sites", lazy(() => import("../sites/SitesApp"))],
   ["identity", lazy(() => import("../identity/IdentityApp"))],

@@ -1,4 +1,4 @@
-import { Archive, BookOpen, Gauge, Globe, KeyRound, Layers, Table2, Users } from "lucide-react";
+import { Activity, Archive, BookOpen, Gauge, Globe, KeyRound, Layers, Table2, Users } from "lucide-react";
 
 import { isUsable, useAllowed, useReachable, useSession } from "../shared";
 
@@ -14,6 +14,7 @@ export function useSections() {
     { label: "Overview", path: "/", Icon: Gauge },
     hasBuckets && { label: "Buckets", path: "/buckets", Icon: Archive },
     hasTables && { label: "Tables", path: "/tables", Icon: Table2 },
+    has("load") && { label: "Load", path: "/load", Icon: Activity },
     has("tiers") && { label: "Tiers", path: "/tiers", Icon: Layers },
     has("sites") && { label: "Sites", path: "/sites", Icon: Globe },
     has("identity") && { label: "Identity", path: "/identity", Icon: Users },

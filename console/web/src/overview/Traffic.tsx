@@ -2,74 +2,31 @@ import { Text } from "@mantine/core";
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
 import {
-  admin,
+  bytesPerSecond,
   EmptyState,
-  formatBytes,
-  formatCount,
   formatDuration,
   isDenied,
   Panel,
   PanelGrid,
+  perSecond,
   QueryState,
   TimeSeriesChart,
 } from "../shared";
-
-interface Sample {
-  end_ms: number;
-  duration_ms: number;
-  requests: number;
-  client_errors: number;
-  server_errors: number;
-  received_bytes: number;
-  sent_bytes: number;
-  latency_ms: { p50: number; p90: number; p99: number } | null;
-}
-
-interface History {
-  node: number | null;
-  interval_ms: number;
-  samples: Sample[];
-}
-
-const historyMs = 3_600_000;
-
-/** Asks only for the samples after those that it has. */
-async function extend(known: History | undefined, signal: AbortSignal): Promise<History> {
-  const added = await admin.get<History>("traffic", { after_ms: known?.samples.at(-1)?.end_ms }, signal);
-  if (!known) return added;
-  // A load balancer may have chosen another node, whose history is its own.
-  if (added.node !== known.node) return extend(undefined, signal);
-  const samples = [...known.samples, ...added.samples];
-  const oldest = (samples.at(-1)?.end_ms ?? 0) - historyMs;
-  return { ...added, samples: samples.filter((sample) => sample.end_ms > oldest) };
-}
+import { type Count, extendHistory, type History, latencyAt, pointsOf, type Quantile, rateAt } from "./trafficHistory";
 
 export function useTraffic() {
   return useQuery({
     queryKey: ["admin", "traffic"],
-    queryFn: ({ client, queryKey, signal }) => extend(client.getQueryData(queryKey), signal),
-    refetchInterval: ({ state }) => !isDenied(state.error) && (state.data?.samples.length ? 10_000 : 3_000),
+    queryFn: ({ client, queryKey, signal }) => extendHistory(client.getQueryData(queryKey), signal),
+    refetchInterval: ({ state }) => !isDenied(state.error) && (state.data?.untilMs ? 10_000 : 3_000),
   });
 }
-
-/** The points to plot. A point without a sample breaks the lines where the server was down. */
-function pointsOf({ samples, interval_ms: interval }: History): { ms: number; sample?: Sample }[] {
-  return samples.flatMap((sample, index) => {
-    const start = sample.end_ms - sample.duration_ms;
-    const point = { ms: sample.end_ms, sample };
-    return start - (samples[index - 1]?.end_ms ?? start) > interval ? [{ ms: start }, point] : [point];
-  });
-}
-
-const bytesPerSecond = (bytes: number) => `${formatBytes(bytes)}/s`;
-const perSecond = (rate: number) => `${rate < 100 ? Number(rate.toFixed(2)) : formatCount(rate)}/s`;
 
 function Charts({ history }: { history: History }) {
   const points = pointsOf(history);
   const times = points.map((point) => point.ms);
-  const rate = (field: Exclude<keyof Sample, "latency_ms">) =>
-    points.map(({ sample }) => (sample?.duration_ms ? (1000 * sample[field]) / sample.duration_ms : null));
-  const latency = (name: "p50" | "p90" | "p99") => points.map(({ sample }) => sample?.latency_ms?.[name] ?? null);
+  const rate = (count: Count) => points.map((point) => rateAt(point, count));
+  const latency = (quantile: Quantile) => points.map((point) => latencyAt(point, quantile));
   const throughput = [
     { label: "Sent", values: rate("sent_bytes") },
     { label: "Received", values: rate("received_bytes") },
@@ -83,7 +40,11 @@ function Charts({ history }: { history: History }) {
   const charts = [
     { label: "Throughput", series: throughput, format: bytesPerSecond, binary: true },
     { label: "Requests", series: requests, format: perSecond },
-    { label: "Latency", series: latencies, format: formatDuration },
+    {
+      label: history.nodes.length > 1 ? "Latency of the slowest node" : "Latency",
+      series: latencies,
+      format: formatDuration,
+    },
   ];
   return (
     <PanelGrid columnWidthMin={280}>
@@ -99,17 +60,21 @@ function Charts({ history }: { history: History }) {
   );
 }
 
+function sourceOf({ nodes, silentNodes }: History): string {
+  if (silentNodes.length > 0) return `all nodes except ${silentNodes.join(", ")}, which did not report`;
+  return nodes.length > 1 ? "all nodes" : "this server";
+}
+
 export function Traffic({ query }: { query: UseQueryResult<History> }) {
-  const source = query.data?.node ? `to node ${query.data.node} only` : "to this server";
   return (
-    <Panel title="Traffic" description={query.data && `S3 requests ${source}, for up to an hour`}>
+    <Panel title="Traffic" description={query.data && `S3 requests to ${sourceOf(query.data)}, for up to an hour`}>
       <QueryState query={query} right="firn:GetTraffic">
         {(history) =>
-          history.samples.length > 0 ? (
+          history.untilMs ? (
             <Charts history={history} />
           ) : (
             <EmptyState title="No samples yet">
-              The server has just started. It takes a sample every {formatDuration(history.interval_ms)}.
+              The server has just started. It takes a sample every {formatDuration(history.intervalMs)}.
             </EmptyState>
           )
         }

@@ -68,3 +68,6 @@ export function formatAgo(ms: number, now = Date.now()): string {
 export function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
+
+export const bytesPerSecond = (bytes: number) => `${formatBytes(Math.round(bytes))}/s`;
+export const perSecond = (rate: number) => `${rate < 100 ? Number(rate.toFixed(2)) : formatCount(rate)}/s`;
