@@ -1,4 +1,4 @@
-# Who may depend on whom. Reviewed like an API: a new edge needs a line in docs/architecture.md.
+# Who may depend on whom. Reviewed like an API: a new edge needs a line in docs/internals/architecture.md.
 set(ALLOW_EVERYWHERE base hash tls)
 set(CLIENTS metadata_client volume_client)
 

@@ -1,5 +1,5 @@
 # Runs ./dev release-check with one job for each part, because a job ends after six hours.
-# docs/releasing.md describes the repository's settings.
+# docs/internals/releasing.md describes the repository's settings.
 name: Check
 
 on:
@@ -47,7 +47,7 @@ jobs:
           read -ra asked <<<"$PARTS"
           parts=$(./dev release-check --matrix "${asked[@]}")
           if [[ $parts == *'"s3-tests"'* && $HAS_S3_TESTS != true ]]; then
-            echo "::error::Set the repository variables S3_TESTS_CHECKOUT and S3_TESTS_PYTHON: see docs/releasing.md"
+            echo "::error::Set the repository variables S3_TESTS_CHECKOUT and S3_TESTS_PYTHON: see docs/internals/releasing.md"
             exit 1
           fi
           echo "parts=$parts" >>"$GITHUB_OUTPUT"

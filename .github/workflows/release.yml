@@ -1,4 +1,4 @@
-# Builds, tests and publishes a release. docs/releasing.md describes the steps and the repository's settings.
+# Builds, tests and publishes a release. docs/internals/releasing.md describes the steps and the repository's settings.
 name: Release
 
 on:

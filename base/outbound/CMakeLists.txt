@@ -1,4 +1,4 @@
-# The HTTP and S3 clients for all requests to other systems. See docs/decisions/0045 and 0051.
+# The HTTP and S3 clients for all requests to other systems. See docs/internals/decisions/0045 and 0051.
 firn_library(outbound
   SOURCES
     address_rule.cpp

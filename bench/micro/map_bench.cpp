@@ -1,6 +1,6 @@
 // Measures the size of a large cluster map, and the cost of a change on the leader.
 //   map_bench DRIVES…    clusters of these sizes, with 12 drives per node
-// prints one JSON object for each. docs/scale.md has the conclusions.
+// prints one JSON object for each. docs/internals/scale.md has the conclusions.
 #include <algorithm>
 #include <string>
 #include <vector>

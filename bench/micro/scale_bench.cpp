@@ -1,4 +1,4 @@
-// Measures the cost of one object and one shard record at scale: docs/scale.md.
+// Measures the cost of one object and one shard record at scale: docs/internals/scale.md.
 //   scale_bench metadata OBJECTS DIRECTORY    objects of one extent each, through the metadata tier of one node
 //   scale_bench drive RECORDS DIRECTORY       records of one block each, on one drive
 // prints one JSON object. DIRECTORY must not exist, and is kept for inspection.

@@ -17,7 +17,7 @@ firn_library(backup_store
   PUBLIC_LINKS Boost::json
   PCH_FROM services)
 
-# Scheduled and requested metadata backups. See docs/decisions/0072.
+# Scheduled and requested metadata backups. See docs/internals/decisions/0072.
 firn_library(backup
   SOURCES
     service/ledger.cpp

@@ -9,7 +9,7 @@
 #include "firn/base/clock.h"
 #include "firn/base/result.h"
 
-// The web console's session cookie (docs/formats/identity.md). All functions are pure.
+// The web console's session cookie (docs/internals/formats/identity.md). All functions are pure.
 namespace firn::gateway {
 
 /// Browsers drop a cookie whose name and value exceed 4,096 bytes.

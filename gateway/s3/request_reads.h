@@ -8,7 +8,8 @@
 #include "firn/objects/store.h"
 #include "s3/request_access.h"
 
-/// Metadata reads that share the request's barrier (docs/decisions/0105). Those of `request.store` take one each.
+/// Metadata reads that share the request's barrier (docs/internals/decisions/0105). Those of `request.store` take one
+/// each.
 namespace firn::gateway {
 
 inline metadata::RequestClient& metadata_of(const Request& request) { return request.access->buckets().client(); }

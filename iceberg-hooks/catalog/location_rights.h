@@ -10,7 +10,7 @@
 namespace firn::iceberg {
 
 /// Decides whether a caller may give a table a location. Rights to a table reach every key in its location, so the
-/// caller must either have all S3 rights to that prefix, or the prefix must be new. See docs/decisions/0062.
+/// caller must either have all S3 rights to that prefix, or the prefix must be new. See docs/internals/decisions/0062.
 ///
 /// Threads: one coroutine. One object serves all attempts of one request. A denial is Errc::access_denied.
 class LocationRights {

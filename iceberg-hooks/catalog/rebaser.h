@@ -15,7 +15,7 @@
 namespace firn::iceberg {
 
 /// Repeats a stale commit on the branch's head, if it only adds files, and deletes from no compacted one. It builds new
-/// manifests and manifest lists, and stores nothing. See docs/decisions/0074.
+/// manifests and manifest lists, and stores nothing. See docs/internals/decisions/0074.
 ///
 /// Threads: one coroutine. Avro is processed on the blocking pool. Memory: the lists, and at most 32 MiB of new files.
 class Rebaser {

@@ -8,7 +8,8 @@
 #include "firn/metadata/catalog.h"
 #include "firn/objects/store.h"
 
-/// Stores a metadata file as a reference to the start of the previous one, and a new tail. See docs/decisions/0084.
+/// Stores a metadata file as a reference to the start of the previous one, and a new tail. See
+/// docs/internals/decisions/0084.
 namespace firn::iceberg {
 
 /// An uncompressed metadata file that this process has written, and whose bytes it therefore knows.

@@ -10,7 +10,7 @@
 namespace firn::iceberg::cleanup {
 
 /// Where and since when the table's writers can have left files. A location may also hold files that await an import,
-/// checkpoints and documents. See docs/decisions/0099.
+/// checkpoints and documents. See docs/internals/decisions/0099.
 struct OwnFiles {
   std::vector<std::string> folders;  ///< Key prefixes below the location.
   UnixMs since_ms = 0;               ///< Never before the table had its location, but possibly later.

@@ -11,7 +11,7 @@
 namespace firn::iceberg::compaction {
 
 /// Chooses the moment of a job's commits: when no hold binds them, which may be directly behind a writer's commit. See
-/// docs/decisions/0074.
+/// docs/internals/decisions/0074.
 ///
 /// Threads: the job's coroutine.
 class CommitTiming {

@@ -11,7 +11,7 @@
 #include "firn/iceberg/hold_record.h"
 #include "table_notes.h"
 
-/// A hold keeps compaction from committing while that could fail a writer. See docs/decisions/0089. No I/O.
+/// A hold keeps compaction from committing while that could fail a writer. See docs/internals/decisions/0089. No I/O.
 namespace firn::iceberg::compaction {
 
 /// A commit that a job can follow directly, while its writer still waits for the response.
@@ -21,7 +21,7 @@ enum class Opening : std::uint8_t { none, commit, change };
 enum class Gain : std::uint8_t { small, large };
 
 struct Hold {
-  /// This list is final: see docs/decisions/0089.
+  /// This list is final: see docs/internals/decisions/0089.
   enum class Cause : std::uint8_t {
     request,
     property,

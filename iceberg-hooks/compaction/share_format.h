@@ -7,8 +7,8 @@
 
 #include "firn/base/clock.h"
 
-/// The messages between a compaction and the nodes that work on its shares: docs/formats/compaction-shares.md.
-/// Members are stored by position: append only.
+/// The messages between a compaction and the nodes that work on its shares:
+/// docs/internals/formats/compaction-shares.md. Members are stored by position: append only.
 namespace firn::iceberg::compaction {
 
 struct SharedId {

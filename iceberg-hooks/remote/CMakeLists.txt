@@ -1,4 +1,4 @@
-# Tables of other Iceberg REST catalogs. See docs/decisions/0045.
+# Tables of other Iceberg REST catalogs. See docs/internals/decisions/0045.
 firn_library(iceberg_remote
   SOURCES
     eligibility.cpp

@@ -4,7 +4,8 @@
 #include "firn/iceberg/table_access.h"
 #include "records.h"
 
-/// Keeps the metadata of a table within its bounds, or finds out when it will pass them. See docs/decisions/0084.
+/// Keeps the metadata of a table within its bounds, or finds out when it will pass them. See
+/// docs/internals/decisions/0084.
 namespace firn::iceberg {
 
 /// The result of a growth check, which decides when expiry runs next.

@@ -40,7 +40,7 @@ struct SpaceClaims {
 /// The room of one job. A node's jobs leave a tenth of a quota and a twentieth of the drives free, and reserve at most
 /// half of the free room. Automatic copies stop at 70 % of a quota. Other nodes see only written bytes, and see them
 /// late. A node therefore waits if all nodes could exceed the limits by writing as much as it has within that delay.
-/// See docs/decisions/0100.
+/// See docs/internals/decisions/0100.
 class SpaceClaim final : public JobSpace {
  public:
   /// `all` is shared because a stopping server may destroy a job after the scheduler. `job` must outlive this object.

@@ -10,7 +10,7 @@
 #include "rows.h"
 
 /// A node of a stopping cluster may have no quorum for its last commit. It leaves the rows on one of its drives for its
-/// next start: docs/formats/system-tables.md. All functions block.
+/// next start: docs/internals/formats/system-tables.md. All functions block.
 namespace firn::iceberg::system {
 
 /// Stored by position.

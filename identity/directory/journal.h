@@ -10,7 +10,7 @@
 #include "firn/metadata/entries.h"
 #include "records.h"
 
-/// The directory in the entry store: a head, a log and the records (docs/formats/identity.md).
+/// The directory in the entry store: a head, a log and the records (docs/internals/formats/identity.md).
 namespace firn::identity {
 
 /// Every write replaces the head by compare-and-swap. Stored by position (wire.h): append only.

@@ -12,7 +12,7 @@
 #include "firn/identity/model.h"
 #include "firn/identity/principal.h"
 
-/// The directory's records in memory. docs/formats/identity.md describes their stored form.
+/// The directory's records in memory. docs/internals/formats/identity.md describes their stored form.
 namespace firn::identity {
 
 /// The first letter of a record's key.

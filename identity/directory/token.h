@@ -8,7 +8,7 @@
 #include "firn/base/result.h"
 #include "firn/identity/directory.h"
 
-/// Session tokens (docs/formats/identity.md). All functions are thread-safe.
+/// Session tokens (docs/internals/formats/identity.md). All functions are thread-safe.
 namespace firn::identity {
 
 /// A token must fit into a request's head, and into a presigned URL. 200 group ids of Entra ID take 5,700 bytes.

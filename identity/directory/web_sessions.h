@@ -8,7 +8,8 @@
 #include "editor.h"
 #include "firn/identity/external.h"
 
-/// The records that end the sessions of an identity provider's users. docs/formats/identity.md describes them.
+/// The records that end the sessions of an identity provider's users. docs/internals/formats/identity.md describes
+/// them.
 namespace firn::identity {
 
 /// Errc::access_denied if the user's sessions were ended after the token was issued.

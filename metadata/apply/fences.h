@@ -7,7 +7,7 @@
 
 namespace firn::metadata {
 
-/// Which proposals can't be applied any more: docs/decisions/0006-proposals-are-settled-by-fences.md.
+/// Which proposals can't be applied any more: docs/internals/decisions/0006-proposals-are-settled-by-fences.md.
 ///
 /// Threads: one. Memory: one row for each member there ever was.
 class Fences {

@@ -1,4 +1,4 @@
-// Pins and the guard that enforces them: docs/decisions/0034-table-rows-and-pins.md.
+// Pins and the guard that enforces them: docs/internals/decisions/0034-table-rows-and-pins.md.
 #include <algorithm>
 
 #include "apply/catalog.h"

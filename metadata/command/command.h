@@ -95,7 +95,7 @@ using Operation =
 /// Whether the state's time is further ahead of `now_ms` than clock skew and a slow proposal explain.
 constexpr bool is_too_far_ahead(UnixMs state_ms, UnixMs now_ms) { return state_ms - 5'000 > now_ms; }
 
-/// One entry of the log: docs/formats/commands.md.
+/// One entry of the log: docs/internals/formats/commands.md.
 struct Command {
   std::uint32_t feature_level = kFeatureLevel;
   std::uint32_t shard_epoch = 1;

@@ -11,7 +11,7 @@
 namespace firn::metadata {
 
 /// Multiplexes all metadata groups of a node over one transport. Group 0's traffic is unchanged. Other groups' messages
-/// and snapshot names have a group prefix (docs/formats/metadata-protocol.md).
+/// and snapshot names have a group prefix (docs/internals/formats/metadata-protocol.md).
 ///
 /// Threads: any. A node's groups end together: the first that detaches ends the messages of all.
 class GroupTransport final : public RaftEndpoint {

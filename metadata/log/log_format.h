@@ -11,7 +11,7 @@
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
 
-/// Bytes of the log: docs/formats/log.md.
+/// Bytes of the log: docs/internals/formats/log.md.
 namespace firn::metadata {
 
 inline constexpr std::size_t kBatchBytesMax = 8 << 20;

@@ -21,7 +21,7 @@ namespace firn::metadata {
 /// A record has room for this many members, and as many retired drives.
 inline constexpr std::size_t kLogSetDrivesMax = 64;
 
-/// Which drives hold log and state: docs/formats/log-set.md.
+/// Which drives hold log and state: docs/internals/formats/log-set.md.
 struct LogSetRecord {
   std::uint16_t drives = 0;  ///< n: falls when one is retired.
   std::uint16_t losses = 0;  ///< m

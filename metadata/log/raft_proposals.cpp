@@ -5,7 +5,7 @@
 #include "log/raft_entry.h"
 #include "log/raft_log.h"
 
-// The life cycle of a proposal: docs/decisions/0006-proposals-are-settled-by-fences.md.
+// The life cycle of a proposal: docs/internals/decisions/0006-proposals-are-settled-by-fences.md.
 namespace firn::metadata {
 namespace {
 

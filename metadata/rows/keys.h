@@ -7,7 +7,8 @@
 
 namespace firn::metadata {
 
-/// Keys of the state's rows: docs/formats/metadata-keys.md. Functions ending in `_prefix` return scan prefixes.
+/// Keys of the state's rows: docs/internals/formats/metadata-keys.md. Functions ending in `_prefix` return scan
+/// prefixes.
 namespace keys {
 
 // current

@@ -11,7 +11,7 @@
 #include "firn/metadata/catalog.h"
 #include "rows/rows.h"
 
-/// The rows of feature level 2: docs/formats/metadata-keys.md.
+/// The rows of feature level 2: docs/internals/formats/metadata-keys.md.
 namespace firn::metadata {
 
 /// One kind of row whose key is a letter, a scope (mostly a bucket), and a suffix.

@@ -13,7 +13,7 @@
 
 namespace firn::metadata {
 
-/// Backup files: docs/formats/metadata-keys.md.
+/// Backup files: docs/internals/formats/metadata-keys.md.
 
 /// Writes all rows of all groups, from group 0 on, to a new file, synced. Errc::already_exists when there is one of
 /// that name.

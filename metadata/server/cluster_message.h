@@ -5,7 +5,7 @@
 
 namespace firn::metadata {
 
-// The messages between metadata nodes: version (1), kind (1), payload. docs/formats/raft-log.md.
+// The messages between metadata nodes: version (1), kind (1), payload. docs/internals/formats/raft-log.md.
 inline constexpr char kClusterMessageVersion = 1;
 inline constexpr char kRaftMessage = 1;        ///< raft-rs's own.
 inline constexpr char kJoinRequest = 2;        ///< member (8): let me in.

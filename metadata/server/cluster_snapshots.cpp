@@ -4,7 +4,7 @@
 #include "firn/base/try.h"
 #include "server/cluster_node.h"
 
-// How a node that is too far behind gets the state: docs/formats/raft-log.md.
+// How a node that is too far behind gets the state: docs/internals/formats/raft-log.md.
 namespace firn::metadata {
 namespace {
 

@@ -8,7 +8,7 @@
 namespace firn::metadata {
 
 /// Keeps commits out of the start of a manual compaction. RocksDB before 8.1 selects the families to flush before it
-/// stops writes, so it could persist only a part of a concurrent commit (docs/rocksdb.md).
+/// stops writes, so it could persist only a part of a concurrent commit (docs/internals/rocksdb.md).
 ///
 /// Threads: any. Must be a listener of the database.
 class CommitGate final : public rocksdb::EventListener {

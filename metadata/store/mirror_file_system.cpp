@@ -189,7 +189,7 @@ class MirrorFileSystem final : public rocksdb::FileSystemWrapper {
   }
   IOStatus DeleteFile(const std::string& path, const IOOptions&, IODebugContext*) override {
     const std::string name = name_of(path);
-    // RocksDB before 9.5 deletes the valid MANIFEST after it failed to write the next one (docs/rocksdb.md).
+    // RocksDB before 9.5 deletes the valid MANIFEST after it failed to write the next one (docs/internals/rocksdb.md).
     if (name.starts_with("MANIFEST-") && may_be_current(name)) return IOStatus::IOError("CURRENT names " + name);
     return io_status(mirror_.remove(name));
   }

@@ -19,9 +19,9 @@ namespace firn::metadata {
 namespace {
 
 static_assert(ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 708 && ROCKSDB_MAJOR <= 10,
-              "Firn supports RocksDB 7.8 to 10.x (docs/rocksdb.md)");
+              "Firn supports RocksDB 7.8 to 10.x (docs/internals/rocksdb.md)");
 static_assert(ROCKSDB_MAJOR != 8 || ROCKSDB_MINOR < 1 || ROCKSDB_MINOR > 6,
-              "RocksDB 8.1 to 8.6 loses rows when a compaction meets a read error (docs/rocksdb.md)");
+              "RocksDB 8.1 to 8.6 loses rows when a compaction meets a read error (docs/internals/rocksdb.md)");
 
 constexpr int kOpenFilesMax = 512;
 constexpr std::size_t kManifestBytesMax = 16 << 20;
@@ -111,7 +111,7 @@ rocksdb::DBOptions rocks_db_options(const RocksStore::Options& options) {
   db.db_write_buffer_size = options.memtable_bytes;
   db.write_dbid_to_manifest = false;  // The default until RocksDB 9.7.
   db.max_open_files = kOpenFilesMax;
-  db.max_background_flushes = 1;  // RocksDB 7.8 has bugs in parallel flushes (docs/rocksdb.md).
+  db.max_background_flushes = 1;  // RocksDB 7.8 has bugs in parallel flushes (docs/internals/rocksdb.md).
   db.max_background_compactions = 1;
   db.max_manifest_file_size = kManifestBytesMax;
   db.compaction_readahead_size = kCompactionReadBytes;

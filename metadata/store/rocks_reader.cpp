@@ -34,7 +34,7 @@ RocksReader::RocksReader(const RocksStore& store, Wait wait, const rocksdb::Snap
     : store_(store), snapshot_(snapshot), steps_left_(wait == Wait::allowed ? UINT64_MAX : kStepsMax) {
   options_.snapshot = snapshot;
   // Firn never deletes ranges. With their handling on, RocksDB before 8.7 drops a read error at the start of a table
-  // and skips the rest of that level (docs/rocksdb.md).
+  // and skips the rest of that level (docs/internals/rocksdb.md).
   options_.ignore_range_deletions = true;
 #if ROCKSDB_MAJOR >= 9 || (ROCKSDB_MAJOR == 8 && ROCKSDB_MINOR >= 10)
   options_.auto_readahead_size = false;  // On by default from 8.10, for scans with an upper bound.

@@ -12,7 +12,7 @@
 #include "firn/base/mutex.h"
 #include "firn/base/result.h"
 
-// Call authentication: docs/formats/metadata-protocol.md. Logic only, without gRPC.
+// Call authentication: docs/internals/formats/metadata-protocol.md. Logic only, without gRPC.
 namespace firn::metadata::transport {
 
 inline constexpr std::uint16_t kProtocolVersion = 1;

@@ -15,8 +15,8 @@
 namespace firn::objects {
 
 /// Verified blocks of extents and tier objects, as they are stored. It is never stale, because both are immutable,
-/// their ids are never reused, and every request reads the metadata. docs/decisions/0067 has the reasons for its
-/// policy.
+/// their ids are never reused, and every request reads the metadata. docs/internals/decisions/0067 has the reasons for
+/// its policy.
 ///
 /// Threads: any. Memory: at most `bytes_max`. Blocks must not outlive the cache.
 class BodyCache {

@@ -15,7 +15,7 @@
 
 struct evp_cipher_ctx_st;
 
-/// The format of encrypted bodies and of wrapped keys (docs/formats/encryption.md). No I/O.
+/// The format of encrypted bodies and of wrapped keys (docs/internals/formats/encryption.md). No I/O.
 namespace firn::objects {
 
 inline constexpr std::size_t kSecretKeyBytes = 32;

@@ -7,7 +7,7 @@
 namespace firn::objects {
 
 /// The bytes that the body cache may fill without costing more CPU time than it has saved, plus a twentieth of the
-/// cost of its misses. docs/decisions/0067 has the measurements.
+/// cost of its misses. docs/internals/decisions/0067 has the measurements.
 ///
 /// Threads: any. Readers that decide at the same time may overdraw it, and later ones repay that.
 class FillCredit {

@@ -1,4 +1,4 @@
-# Backups of buckets in other S3 stores. See docs/decisions/0111.
+# Backups of buckets in other S3 stores. See docs/internals/decisions/0111.
 firn_library(bucket_backup
   SOURCES
     backups.cpp

@@ -1,4 +1,4 @@
-# Import from any S3 store. See docs/decisions/0058.
+# Import from any S3 store. See docs/internals/decisions/0058.
 firn_library(import
   SOURCES
     bucket_pass.cpp

@@ -1,4 +1,4 @@
-# Replication between Firn sites. See docs/decisions/0054.
+# Replication between Firn sites. See docs/internals/decisions/0054.
 firn_library(replication
   HEADERS
     include/firn/replication/services.h

@@ -46,7 +46,7 @@ def test_the_parts_depend_on_the_files_that_they_use(tree):
         return {row for row in gate if path in inputs[row]} - {"whole-tree"}
 
     assert users("base/include/firn/base/errc.h") == gate.keys() - {"whole-tree"}
-    assert users("docs/architecture.md") == {"files", "files-arm64"}
+    assert users("docs/internals/architecture.md") == {"files", "files-arm64"}
     assert users("docs/s3-compatibility.md") == {"files", "files-arm64", "unit"}
     assert users("tests/fault/test_kill.py") == {"faults"}
     assert "faults" not in users("tests/engines/trino_server.py") | users("tests/unit/main.cpp")

@@ -1,4 +1,4 @@
-"""What docs/faults.md says of its commands: each finds a test, and shows the figures of those that pass."""
+"""What docs/internals/faults.md says of its commands: each finds a test, and shows the figures of those that pass."""
 
 import re
 import subprocess

@@ -1,4 +1,4 @@
-"""Shard records as they lie in segment files (docs/formats/record.md): to damage them on purpose."""
+"""Shard records as they lie in segment files (docs/internals/formats/record.md): to damage them on purpose."""
 
 import collections
 import errno

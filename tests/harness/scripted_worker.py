@@ -1,4 +1,4 @@
-"""The worker's side of docs/formats/worker-protocol.md, for scripts that play a faulty firn-table-worker."""
+"""The worker's side of docs/internals/formats/worker-protocol.md, for scripts that play a faulty firn-table-worker."""
 
 import ctypes
 import os

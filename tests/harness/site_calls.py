@@ -1,4 +1,4 @@
-"""A client of the site protocol (docs/formats/site-protocol.md) that calls with the key of a test's own site."""
+"""A client of the site protocol (docs/internals/formats/site-protocol.md) that calls with the key of a test's own site."""
 
 import base64
 import collections
@@ -76,7 +76,7 @@ def stored_entry(state, name):
 
 
 def unseal(server, state, sealed):
-    """Opens a sealed value (docs/formats/keys.md) of a single machine that does not use Vault."""
+    """Opens a sealed value (docs/internals/formats/keys.md) of a single machine that does not use Vault."""
     key_id = sealed[1:17].hex().encode()
     stored = stored_entry(state, b"kms-key\0" + key_id)
     key, master = stored[4][0], decode(stored[3][0])[2][0].decode()

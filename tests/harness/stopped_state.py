@@ -1,4 +1,4 @@
-"""The metadata rows of a stopped server (docs/formats/metadata-keys.md), through RocksDB's C API."""
+"""The metadata rows of a stopped server (docs/internals/formats/metadata-keys.md), through RocksDB's C API."""
 
 import contextlib
 import ctypes

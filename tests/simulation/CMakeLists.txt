@@ -1,4 +1,4 @@
-# A cluster in one thread, from a seed: docs/simulation.md.
+# A cluster in one thread, from a seed: docs/internals/simulation.md.
 firn_test(simulation_test OWN_BINARY
   SOURCES
     clients.cpp clients.h

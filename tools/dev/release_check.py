@@ -1,7 +1,7 @@
 """Builds the files of a release and runs the gate against them. Continues where it stopped.
 
 Exit status: 0 if every part asked for has passed with today's inputs, 1 if not, 2 for a usage error, and 3 if a run
-with --brief or --dist found no failure. See docs/releasing.md.
+with --brief or --dist found no failure. See docs/internals/releasing.md.
 """
 
 import argparse

@@ -1,6 +1,6 @@
 """Runs the soak shards that have waited longest against the source build, and records them in tests/soak.txt.
 
-Exit status: 0 if all of them passed, 1 if not, and 2 for a usage error. See docs/releasing.md.
+Exit status: 0 if all of them passed, 1 if not, and 2 for a usage error. See docs/internals/releasing.md.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-// Drive::open: docs/formats/drive.md, "What start-up does".
+// Drive::open: docs/internals/formats/drive.md, "What start-up does".
 
 #include "server/drive_open.h"
 

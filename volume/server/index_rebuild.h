@@ -50,7 +50,7 @@ Task<T> call_with(std::shared_ptr<DriveParts> parts, std::function<Result<T>(Dri
       kOpenPatience);
 }
 
-/// Fills an empty index from the segments: docs/formats/index.md, "Rebuild".
+/// Fills an empty index from the segments: docs/internals/formats/index.md, "Rebuild".
 class IndexRebuild {
  public:
   IndexRebuild(std::shared_ptr<DriveParts> parts, std::vector<SegmentId> present)

@@ -10,7 +10,7 @@
 #include "shard/index_format.h"
 #include "shard/segment_format.h"
 
-/// The small files of a drive directory: docs/formats/drive.md. Pure: bytes in, bytes out.
+/// The small files of a drive directory: docs/internals/formats/drive.md. Pure: bytes in, bytes out.
 namespace firn::volume {
 
 /// A segment must hold a few records of the largest size, and its offsets in pages must fit an index row.

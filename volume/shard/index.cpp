@@ -193,7 +193,7 @@ rocksdb::Options make_options(const Index::Options& options) {
   // A crash must look the same as a stop: only flush() makes rows durable.
   made.avoid_flush_during_shutdown = true;
   // After a flush runs out of space, RocksDB rejects writes, checks for space every five seconds, and resumes
-  // automatically. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/rocksdb.md.
+  // automatically. Never call Resume: it may wait forever. Never set sst_file_manager: see docs/internals/rocksdb.md.
   if (options.listener) made.listeners.push_back(options.listener);
   // No periodic background work.
   made.stats_dump_period_sec = 0;
@@ -244,7 +244,7 @@ rocksdb::WriteOptions write_options(bool at_once) {
 }
 
 /// The index never deletes ranges. With their handling on, RocksDB before 8.7 drops a read error at the start of a
-/// table and skips the rest of that level (docs/rocksdb.md).
+/// table and skips the rest of that level (docs/internals/rocksdb.md).
 rocksdb::ReadOptions scan_options(bool fill_cache) {
   rocksdb::ReadOptions options;
   options.ignore_range_deletions = true;
@@ -295,7 +295,7 @@ Result<std::unique_ptr<Index>> Index::open(const Options& options) {
   }
   rocksdb::DB* opened = nullptr;
   status = rocksdb::DB::Open(made, options.directory, &opened);
-  // RocksDB before 9.5 can delete its valid MANIFEST on a full drive (docs/rocksdb.md).
+  // RocksDB before 9.5 can delete its valid MANIFEST on a full drive (docs/internals/rocksdb.md).
   if (status.IsPathNotFound()) return error(Errc::corrupt, "drive index: open: " + status.ToString());
   if (!status.ok()) return failure(status, "open");
   std::unique_ptr<Index> index(new Index(options));

@@ -8,7 +8,7 @@
 #include "firn/base/result.h"
 #include "firn/volume/record.h"
 
-/// Rows of a drive's index: docs/formats/index.md. Pure.
+/// Rows of a drive's index: docs/internals/formats/index.md. Pure.
 namespace firn::volume {
 
 /// A record's location, and the fields that listings return.

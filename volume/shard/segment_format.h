@@ -10,7 +10,7 @@
 #include "firn/base/result.h"
 #include "firn/volume/record.h"
 
-/// Bytes of a segment beside its records: docs/formats/segment.md. Pure: parse from views, fill pages.
+/// Bytes of a segment beside its records: docs/internals/formats/segment.md. Pure: parse from views, fill pages.
 namespace firn::volume {
 
 inline constexpr std::uint64_t kSegmentMagic = 0x0D4745534E524946ULL;  // "FIRNSEG\r", little endian.

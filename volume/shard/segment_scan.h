@@ -21,9 +21,9 @@ struct ScannedSegment {
 
 enum class ScanDepth : std::uint8_t { headers, blocks };
 
-/// Reads the records from `from_bytes` on: docs/formats/segment.md, "scan". ScanDepth::blocks also verifies payloads,
-/// and omits torn records. Errc::unsupported_version for a record from a newer release; io_error if more than a few
-/// ranges are unreadable.
+/// Reads the records from `from_bytes` on: docs/internals/formats/segment.md, "scan". ScanDepth::blocks also verifies
+/// payloads, and omits torn records. Errc::unsupported_version for a record from a newer release; io_error if more than
+/// a few ranges are unreadable.
 Task<ScannedSegment> scan_segment(std::shared_ptr<DiskFile> file, SegmentIdentity identity, std::uint64_t from_bytes,
                                   ScanDepth depth);
 

@@ -12,7 +12,7 @@
 #include "firn/base/result.h"
 #include "firn/volume/record.h"
 
-// The unit of the shard protocol: docs/formats/shard-protocol.md.
+// The unit of the shard protocol: docs/internals/formats/shard-protocol.md.
 namespace firn::volume::wire {
 
 inline constexpr std::uint32_t kFrameMagic = 0x31505346U;  // "FSP1", little endian.

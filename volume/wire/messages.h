@@ -11,7 +11,7 @@
 #include "firn/volume/drive_service.h"
 #include "wire/frame.h"
 
-// The bodies of docs/formats/shard-protocol.md, packed as they travel.
+// The bodies of docs/internals/formats/shard-protocol.md, packed as they travel.
 namespace firn::volume::wire {
 
 /// The most extents per `remove` and rows per `list` response. Both fit in a frame body.

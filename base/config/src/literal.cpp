@@ -12,7 +12,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// docs/formats/drive.md.
+/// docs/internals/formats/drive.md.
 constexpr std::string_view kIdentityFile = "firn.drive";
 
 bool known_to_first_release(Key key) { return key <= Key::peer_tls_key; }

@@ -8,7 +8,7 @@
 #include "values.h"
 
 // Firn 0.1.0 used every value exactly as written. Drives that it formatted keep that reading wherever another one would
-// open different directories or change a secret (docs/decisions/0028).
+// open different directories or change a secret (docs/internals/decisions/0028).
 
 namespace firn::config {
 

@@ -11,8 +11,8 @@ namespace firn::backup {
 
 inline constexpr std::string_view kLedgerEntry = "backup/schedule";
 
-/// The backups that this store has made, and the state of its schedule: docs/formats/backups.md. Retention deletes
-/// only backups that are listed here.
+/// The backups that this store has made, and the state of its schedule: docs/internals/formats/backups.md. Retention
+/// deletes only backups that are listed here.
 struct Ledger {
   std::string series;             ///< Empty: there is no ledger yet.
   std::uint64_t map_version = 0;  ///< When the ledger began. It shows a later restore.

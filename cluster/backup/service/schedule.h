@@ -14,7 +14,7 @@ namespace firn::backup {
 /// The number for a new backup: above all of `backups`.
 std::uint64_t next_number(const std::vector<StoredBackup>& backups);
 
-/// The job `metadata-backup`: docs/decisions/0072.
+/// The job `metadata-backup`: docs/internals/decisions/0072.
 ///
 /// Threads: io thread 0. Durability: each change of the ledger is committed before the upload that depends on it.
 class Schedule {

@@ -17,9 +17,9 @@
 namespace firn::server {
 namespace {
 
-/// The metadata tier makes this on every drive before anything is acknowledged (docs/formats/log-set.md).
+/// The metadata tier makes this on every drive before anything is acknowledged (docs/internals/formats/log-set.md).
 constexpr std::string_view kMetadataMark = "meta/logset";
-/// Its logs: docs/formats/log.md, docs/formats/raft-log.md.
+/// Its logs: docs/internals/formats/log.md, docs/internals/formats/raft-log.md.
 constexpr std::string_view kSingleLog = "meta/log";
 constexpr std::string_view kClusterLog = "meta/raft";
 

@@ -38,7 +38,7 @@ bool is_same_node(const Numbering& one, const Numbering& other) {
   return one.cluster == other.cluster && one.own == other.own;
 }
 
-/// All of docs/formats/drive.md but the lock and the number.
+/// All of docs/internals/formats/drive.md but the lock and the number.
 bool is_erased_with_drive(const std::string& name) {
   if (name == kNumberFile || name == "firn.lock") return false;
   return name.starts_with("firn.") || name == "segments" || name == "index" || name == "meta" ||

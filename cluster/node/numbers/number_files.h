@@ -11,7 +11,7 @@ namespace firn::server {
 
 struct NodeServices;
 
-// The file firn.node on each drive: docs/formats/node-numbers.md. All but the last function block.
+// The file firn.node on each drive: docs/internals/formats/node-numbers.md. All but the last function block.
 
 /// The newest copy; nothing if no drive has one. Errc::invalid_argument if the drives belong to different nodes.
 Result<std::optional<Numbering>> read_numbering(const std::vector<std::filesystem::path>& drives);

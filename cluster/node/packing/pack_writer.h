@@ -9,7 +9,7 @@
 #include "firn/metadata/packs.h"
 #include "firn/objects/store.h"
 
-/// The bytes of a pack: docs/formats/packs.md.
+/// The bytes of a pack: docs/internals/formats/packs.md.
 namespace firn::server {
 
 /// An entry of a pack's contents list.

@@ -1,4 +1,4 @@
-# Delivers events to webhooks, Kafka and Redis. See docs/decisions/0052 and 0113.
+# Delivers events to webhooks, Kafka and Redis. See docs/internals/decisions/0052 and 0113.
 firn_library(events
   SOURCES
     broker_connection.cpp

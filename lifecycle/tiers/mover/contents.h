@@ -8,7 +8,7 @@
 #include "firn/base/result.h"
 #include "firn/metadata/model.h"
 
-/// The contents list at the end of a tier object: docs/formats/tiers.md.
+/// The contents list at the end of a tier object: docs/internals/formats/tiers.md.
 namespace firn::tiers {
 
 /// A run of one version's bytes. Stored by position (wire.h): append only.

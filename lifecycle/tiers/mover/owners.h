@@ -10,7 +10,7 @@
 #include "firn/tiers/remote_tiers.h"
 
 /// Owner marks: two stores that descend from the same drives notice each other through their tier.
-/// docs/formats/deletion-pause.md has the protocol. The records are stored by position: append only.
+/// docs/internals/formats/deletion-pause.md has the protocol. The records are stored by position: append only.
 namespace firn::tiers {
 
 struct Services;

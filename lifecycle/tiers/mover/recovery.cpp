@@ -1,4 +1,4 @@
-// The job behind `firn tier recover`: docs/decisions/0050.
+// The job behind `firn tier recover`: docs/internals/decisions/0050.
 
 #include <limits>
 #include <map>

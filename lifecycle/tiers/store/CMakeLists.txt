@@ -1,4 +1,4 @@
-# The configured tiers, and the objects in their remote stores. See docs/decisions/0051.
+# The configured tiers, and the objects in their remote stores. See docs/internals/decisions/0051.
 firn_library(tier_store
   SOURCES
     format.cpp

@@ -12,7 +12,7 @@
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
 
-// The bytes of a tier object: docs/formats/tier-object.md. No I/O.
+// The bytes of a tier object: docs/internals/formats/tier-object.md. No I/O.
 
 namespace firn::tiers {
 

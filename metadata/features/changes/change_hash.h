@@ -4,7 +4,7 @@
 
 #include "firn/metadata/changes.h"
 
-/// The hash chain of the change log. Its inputs are a format: docs/formats/change-log.md.
+/// The hash chain of the change log. Its inputs are a format: docs/internals/formats/change-log.md.
 namespace firn::metadata {
 
 /// Covers all that a client can read of the version. Leaves out its order, slices and tier.

@@ -10,7 +10,8 @@
 #include "firn/metadata/changes.h"
 #include "rows/scoped.h"
 
-/// The rows of the change log: docs/formats/change-log.md. Members are stored by position (wire.h): append only.
+/// The rows of the change log: docs/internals/formats/change-log.md. Members are stored by position (wire.h): append
+/// only.
 namespace firn::metadata {
 
 inline constexpr ScopedRows kLogHeadRows{Family::buckets, 'C'};   ///< No suffix: LogHead

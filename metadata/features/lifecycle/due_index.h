@@ -9,7 +9,7 @@
 #include "firn/metadata/due_keys.h"
 #include "rows/scoped.h"
 
-/// The rows of the due-time index: docs/formats/lifecycle.md.
+/// The rows of the due-time index: docs/internals/formats/lifecycle.md.
 namespace firn::metadata {
 
 inline constexpr ScopedRows kDueHeadRows{Family::buckets, 'D'};  ///< queue: DueHead

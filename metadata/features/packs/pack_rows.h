@@ -9,7 +9,7 @@
 #include "firn/metadata/packs.h"
 #include "query/check.h"
 
-/// The rows of packs: docs/formats/packs.md.
+/// The rows of packs: docs/internals/formats/packs.md.
 namespace firn::metadata {
 
 inline constexpr Family kPackFamily = Family::extents;

@@ -8,8 +8,8 @@
 #include "firn/metadata/replay.h"
 #include "rows/scoped.h"
 
-/// The versions that an operator skipped: docs/formats/site-replay.md. These functions keep Binding::holes, which the
-/// caller stores.
+/// The versions that an operator skipped: docs/internals/formats/site-replay.md. These functions keep Binding::holes,
+/// which the caller stores.
 namespace firn::metadata {
 
 inline constexpr ScopedRows kHoleRows{Family::extents, 'Q'};  ///< object key: KeyHoles

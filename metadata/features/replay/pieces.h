@@ -9,7 +9,7 @@
 #include "firn/metadata/replay.h"
 #include "rows/scoped.h"
 
-/// The staged pieces of large versions: docs/formats/site-replay.md.
+/// The staged pieces of large versions: docs/internals/formats/site-replay.md.
 namespace firn::metadata {
 
 inline constexpr ScopedRows kPieceRows{Family::extents, 'S'};  ///< transfer, number: Piece

@@ -10,7 +10,8 @@
 #include "firn/metadata/tiers.h"
 #include "rows/keys.h"
 
-/// The rows of tiers, and the functions that keep their queues and counters consistent: docs/formats/tiers.md.
+/// The rows of tiers, and the functions that keep their queues and counters consistent:
+/// docs/internals/formats/tiers.md.
 namespace firn::metadata {
 
 inline constexpr Family kTierFamily = Family::extents;

@@ -11,7 +11,7 @@
 #include "query/check.h"
 #include "rows/scoped.h"
 
-/// The rows that let a quota count shared bytes once: docs/formats/shared-bytes.md.
+/// The rows that let a quota count shared bytes once: docs/internals/formats/shared-bytes.md.
 ///
 /// Invariant: each recorded reference is a slice of a version of the bucket. A slice need not be recorded, and then
 /// counts in full. The count is therefore never too low.

@@ -8,7 +8,7 @@
 #include "firn/metadata/versions.h"
 #include "rows/scoped.h"
 
-/// The rows of object versions: docs/formats/versions.md.
+/// The rows of object versions: docs/internals/formats/versions.md.
 namespace firn::metadata {
 
 /// Escaped object key, inverted sequence: the record of a noncurrent version or of a delete marker.

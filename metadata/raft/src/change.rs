@@ -7,7 +7,7 @@ use raft_engine::{Command, LogBatch, MessageExt};
 /// raft-engine distinguishes logs by number. This is the only one.
 pub const LOG: u64 = 1;
 
-/// The keys stored beside the entries. They are on disk: docs/formats/raft-log.md.
+/// The keys stored beside the entries. They are on disk: docs/internals/formats/raft-log.md.
 pub mod key {
     /// HardState: term, vote and commit index.
     pub const HARD: &[u8] = b"hard";

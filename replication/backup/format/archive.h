@@ -11,7 +11,7 @@
 
 namespace firn::bucket_backup {
 
-/// All of Firn's own objects at the target have this prefix: docs/formats/bucket-backups.md.
+/// All of Firn's own objects at the target have this prefix: docs/internals/formats/bucket-backups.md.
 inline constexpr std::string_view kOwnPrefix = ".firn-backup/";
 
 /// An object's key at the target. Some stores merge, reject or do not version keys with an empty part, "." or "..", so

@@ -11,7 +11,7 @@
 #include "format/archive.h"
 
 /// The index of a point names the version at the target of each of its objects. It is a list of sorted runs, and a
-/// later run overrides an earlier one. See docs/formats/bucket-backups.md.
+/// later run overrides an earlier one. See docs/internals/formats/bucket-backups.md.
 namespace firn::bucket_backup {
 
 inline constexpr std::string_view kRootKey = ".firn-backup/root";

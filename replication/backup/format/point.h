@@ -29,7 +29,7 @@ struct PointNamespace {
   metadata::NameValues properties;
 };
 
-/// A bucket at one position of its change log: docs/formats/bucket-backups.md.
+/// A bucket at one position of its change log: docs/internals/formats/bucket-backups.md.
 struct Point {
   std::string bucket;
   UnixMs time_ms = 0;

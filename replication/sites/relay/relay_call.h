@@ -13,7 +13,7 @@
 #include "firn/replication/site_set.h"
 #include "transport/links.h"
 
-/// The call `relay`: docs/formats/site-protocol.md.
+/// The call `relay`: docs/internals/formats/site-protocol.md.
 namespace firn::replication {
 
 /// The metrics of one bucket.

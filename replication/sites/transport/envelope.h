@@ -14,7 +14,8 @@
 #include "firn/replication/call_codec.h"
 #include "firn/replication/site_set.h"
 
-/// Keys, heads and signatures of calls: docs/formats/site-protocol.md. Members are sent by position: append only.
+/// Keys, heads and signatures of calls: docs/internals/formats/site-protocol.md. Members are sent by position: append
+/// only.
 namespace firn::replication {
 
 inline constexpr std::string_view kSitePath = "/firn/site/v1";

@@ -154,7 +154,7 @@ TEST(ChangeHash, IsAFormatAndLeavesOutWhereBytesLie) {
 
   Change change{.key = "k", .position = {.sequence = 1}, .record_hash = hash_record(record)};
   const std::uint64_t hash = hash_change(7, change);
-  EXPECT_EQ(hash, 16743337670303254177U);  // Computed from docs/formats/change-log.md with libxxhash.
+  EXPECT_EQ(hash, 16743337670303254177U);  // Computed from docs/internals/formats/change-log.md with libxxhash.
   EXPECT_NE(hash_change(8, change), hash);
   change.record = moved;
   EXPECT_EQ(hash_change(7, change), hash);

@@ -117,7 +117,7 @@ struct Cipher : ::testing::Test {
   }
 };
 
-// The values were computed from docs/formats/encryption.md with Python's `cryptography` package.
+// The values were computed from docs/internals/formats/encryption.md with Python's `cryptography` package.
 TEST_F(Cipher, ReadsTheDocumentedFormat) {
   const CipherRun run{.bucket_key = {},
                       .wrapped_key = raw("1be2c3060291a3d0582fc82b18517c74016c59370e4502ec357f3079a998555ff23c26115a953"

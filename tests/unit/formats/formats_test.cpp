@@ -1,4 +1,4 @@
-// Compares the stored and sent formats with those of the releases: docs/formats/compatibility.md.
+// Compares the stored and sent formats with those of the releases: docs/internals/formats/compatibility.md.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -59,10 +59,11 @@ TEST(Formats, TheFilesOfReleasesAreUnchanged) {
 TEST(Formats, KeepEverythingThatWasReleased) {
   const Facts current = product_formats().facts, released = released_facts();
   const Facts lost = without(released, current);
-  EXPECT_TRUE(lost.empty()) << "Stored data and older nodes depend on these lines, which no longer hold:\n"
-                            << format_facts(lost) << "\nThese lines are new:\n"
-                            << format_facts(without(current, released))
-                            << "\nOnly append to a format. For a mere rename, see docs/formats/compatibility.md.";
+  EXPECT_TRUE(lost.empty())
+      << "Stored data and older nodes depend on these lines, which no longer hold:\n"
+      << format_facts(lost) << "\nThese lines are new:\n"
+      << format_facts(without(current, released))
+      << "\nOnly append to a format. For a mere rename, see docs/internals/formats/compatibility.md.";
 }
 
 TEST(Formats, HaveTheirAdditionsRecorded) {

@@ -18,7 +18,7 @@
 #include "firn/base/result.h"
 
 /// Spans in OpenTelemetry's model. A coroutine finds its current span in its executor, so no function has a parameter
-/// for it (docs/decisions/0081). While no sink is installed, each use costs one load.
+/// for it (docs/internals/decisions/0081). While no sink is installed, each use costs one load.
 namespace firn::trace {
 
 using TraceId = std::array<std::uint8_t, 16>;

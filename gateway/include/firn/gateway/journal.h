@@ -9,8 +9,8 @@
 #include "firn/base/result.h"
 #include "firn/metadata/changes.h"
 
-/// The stored state of a bucket's journal table: docs/formats/system-tables.md. Members are stored by position
-/// (wire.h): append only.
+/// The stored state of a bucket's journal table: docs/internals/formats/system-tables.md. Members are stored by
+/// position (wire.h): append only.
 namespace firn::gateway {
 
 /// The kind of the bucket's entry, and the name of its consumer of the change log.

@@ -18,8 +18,8 @@ namespace firn::metadata {
 class Client;
 }
 
-/// Requests that one site forwards to another: docs/formats/site-protocol.md. The members of the two heads are sent by
-/// position, so only append.
+/// Requests that one site forwards to another: docs/internals/formats/site-protocol.md. The members of the two heads
+/// are sent by position, so only append.
 namespace firn::gateway {
 
 inline constexpr std::string_view kRelayPath = "/firn/site/v1/relay/request";

@@ -10,8 +10,8 @@ namespace firn::objects {
 class Store;
 }
 
-/// System tables are Iceberg tables that only Firn writes: docs/decisions/0080. A bucket's setting lists their names,
-/// as "NAMESPACE/TABLE". Both parts consist of ASCII letters, digits, '-' and '_'.
+/// System tables are Iceberg tables that only Firn writes: docs/internals/decisions/0080. A bucket's setting lists
+/// their names, as "NAMESPACE/TABLE". Both parts consist of ASCII letters, digits, '-' and '_'.
 namespace firn::gateway {
 
 inline constexpr std::string_view kReadSystemTable = "firn:ReadSystemTable", kDropSystemTable = "firn:DropSystemTable";

@@ -8,7 +8,7 @@
 #include "firn/metadata/sites.h"
 
 /// A full replica skips bodies to reach the deletions behind them, and then fetches the bodies by a resync. In between
-/// it is *incomplete*: docs/formats/site-replay.md.
+/// it is *incomplete*: docs/internals/formats/site-replay.md.
 namespace firn::metadata {
 
 /// The value of the local entry (replica, kCatchUpKind, ""). Members are stored by position (wire.h): append only.

@@ -9,7 +9,8 @@
 #include "firn/metadata/entries.h"
 #include "firn/metadata/versions.h"
 
-/// The change log of a bucket: docs/formats/change-log.md. Rows are written only while a consumer is not lost.
+/// The change log of a bucket: docs/internals/formats/change-log.md. Rows are written only while a consumer is not
+/// lost.
 ///
 /// Commands need feature level 2. Below it, queries find no consumers. Members of rows and commands are stored by
 /// position (wire.h): append only.

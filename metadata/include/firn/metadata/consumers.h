@@ -9,7 +9,7 @@
 #include "firn/metadata/changes.h"
 
 /// The steps that all readers of a change log share. Each reader decides when its work is durable, and how it handles
-/// a gap. See docs/decisions/0097.
+/// a gap. See docs/internals/decisions/0097.
 namespace firn::metadata {
 
 /// Reads a bucket's changes in order. Its position is only in memory.

@@ -11,7 +11,7 @@
 #include "firn/metadata/table_claims.h"
 #include "firn/metadata/versions.h"
 
-/// The due-time index of lifecycle, and the command that expires versions: docs/formats/lifecycle.md.
+/// The due-time index of lifecycle, and the command that expires versions: docs/internals/formats/lifecycle.md.
 ///
 /// The index holds hints. A key has at most one item per queue, and the item is never later than the key's next action.
 /// Commands need feature level 2. Members of rows and commands are stored by position (wire.h): append only.

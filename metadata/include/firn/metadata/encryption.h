@@ -6,7 +6,8 @@
 
 #include "firn/base/ids.h"
 
-/// How a version is encrypted (docs/formats/encryption.md). Members are stored by position (wire.h): append only.
+/// How a version is encrypted (docs/internals/formats/encryption.md). Members are stored by position (wire.h): append
+/// only.
 namespace firn::metadata {
 
 /// The kind of the cluster's entries that store wrapped keys.

@@ -7,7 +7,7 @@
 
 namespace firn::metadata {
 
-/// One of a cluster's metadata groups: docs/decisions/0015. Group 0 is always there, and alone mostly.
+/// One of a cluster's metadata groups: docs/internals/decisions/0015. Group 0 is always there, and alone mostly.
 using GroupId = Id<struct GroupTag, std::uint16_t>;
 
 /// Each takes up to 64 MiB of memory, and seven threads, of every node.

@@ -12,7 +12,7 @@
 #include "firn/metadata/entries.h"
 #include "firn/metadata/wire.h"
 
-/// Versions that were copied from another S3 store: docs/decisions/0058.
+/// Versions that were copied from another S3 store: docs/internals/decisions/0058.
 ///
 /// Each has a receipt, which is written by the same command. The commands never remove or replace a version without
 /// one, or one whose tags or lock a client has changed. They need feature level 2, and fail with Errc::stale_attempt

@@ -7,7 +7,7 @@
 
 #include "firn/metadata/versions.h"
 
-/// Packs are extents that hold the bytes of many small versions: docs/formats/packs.md.
+/// Packs are extents that hold the bytes of many small versions: docs/internals/formats/packs.md.
 ///
 /// Commands need feature level 2. Their members are stored by position (wire.h): append only.
 namespace firn::metadata {

@@ -16,8 +16,8 @@
 namespace firn::metadata {
 
 /// Metadata traffic between nodes over gRPC: Raft messages, snapshots, and the heartbeat (`hello`) that forms a cluster
-/// (docs/formats/metadata-protocol.md). Created before there is a metadata node or a cluster id. Heartbeats work at
-/// once. Messages and snapshots need the cluster id and an attached endpoint.
+/// (docs/internals/formats/metadata-protocol.md). Created before there is a metadata node or a cluster id. Heartbeats
+/// work at once. Messages and snapshots need the cluster id and an attached endpoint.
 ///
 /// Threads: any; `hello` on an io thread. gRPC's threads call the endpoint. The heartbeat handler runs on the first io
 /// thread. Snapshots for peers are read on the blocking pool.

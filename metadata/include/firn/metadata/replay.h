@@ -8,7 +8,7 @@
 
 #include "firn/metadata/sites.h"
 
-/// Commands that make a replica or a shadow equal to its source: docs/formats/site-replay.md.
+/// Commands that make a replica or a shadow equal to its source: docs/internals/formats/site-replay.md.
 ///
 /// Each names the state before it, and is rejected with Errc::revision_mismatch in any other. So commands can be
 /// pipelined and repeated. Errc::site_conflict: the bucket is neither replica nor shadow. Members are stored by

@@ -31,9 +31,9 @@ struct GetUsage {
   BucketId bucket;
 };
 
-/// The metadata tier as one request sees it (docs/decisions/0105). Its reads of a group share one barrier: they see
-/// every write that was acknowledged before that barrier began, and every command that has returned on this node.
-/// Bucket lookups, and the reads that only jobs need, still take a barrier each.
+/// The metadata tier as one request sees it (docs/internals/decisions/0105). Its reads of a group share one barrier:
+/// they see every write that was acknowledged before that barrier began, and every command that has returned on this
+/// node. Bucket lookups, and the reads that only jobs need, still take a barrier each.
 ///
 /// Never poll through it: call `expire` first, or use the node's client.
 ///

@@ -7,7 +7,7 @@
 
 #include "firn/metadata/sites.h"
 
-/// The steps that empty a retired bucket: docs/formats/site-bindings.md.
+/// The steps that empty a retired bucket: docs/internals/formats/site-bindings.md.
 ///
 /// Members of rows and commands are stored by position (wire.h): append only.
 namespace firn::metadata {

@@ -7,7 +7,8 @@
 
 #include "firn/metadata/entries.h"
 
-/// Bytes that several versions of one bucket share, and that its quota counts once: docs/formats/shared-bytes.md.
+/// Bytes that several versions of one bucket share, and that its quota counts once:
+/// docs/internals/formats/shared-bytes.md.
 namespace firn::metadata {
 
 /// From this level on, RenameObject and ComposeObject record the bytes that they share.

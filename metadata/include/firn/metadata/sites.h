@@ -9,7 +9,7 @@
 
 #include "firn/metadata/changes.h"
 
-/// The role of a bucket among sites: docs/formats/site-bindings.md.
+/// The role of a bucket among sites: docs/internals/formats/site-bindings.md.
 ///
 /// Commands need feature level 2. Below it, queries find no bindings. Members of rows and commands are stored by
 /// position (wire.h): append only.

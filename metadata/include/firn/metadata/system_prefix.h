@@ -6,7 +6,7 @@
 
 namespace firn::metadata {
 
-/// The files of a system table are below "PREFIX/NAMESPACE/TABLE/": docs/formats/system-tables.md.
+/// The files of a system table are below "PREFIX/NAMESPACE/TABLE/": docs/internals/formats/system-tables.md.
 inline constexpr std::string_view kSystemTablePrefix = ".firn-system/";
 
 /// Also in the trash.

@@ -7,7 +7,7 @@
 
 #include "firn/metadata/catalog.h"
 
-/// The queue of tables that have changed since maintenance last checked them. See docs/decisions/0046.
+/// The queue of tables that have changed since maintenance last checked them. See docs/internals/decisions/0046.
 ///
 /// It consists of entries in the scope of each metadata group. Apply adds a table when it is committed to, becomes
 /// fully pinned, or is dropped. The scheduler removes both of a table's entries in one ChangeEntries.

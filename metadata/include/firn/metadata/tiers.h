@@ -11,7 +11,7 @@
 #include "firn/metadata/entries.h"
 #include "firn/metadata/versions.h"
 
-/// The rows and commands of tiers: docs/formats/tiers.md.
+/// The rows and commands of tiers: docs/internals/formats/tiers.md.
 ///
 /// Commands need feature level 2. Members of rows and commands are stored by position: append only. Each metadata group
 /// accounts for its own tier objects, and `scope` is its `group_scope`. Errc::not_found: the group has no such tier.

@@ -1,4 +1,4 @@
-// Power loss and kills at every point of a drive's life (docs/faults.md).
+// Power loss and kills at every point of a drive's life (docs/internals/faults.md).
 
 #include <gtest/gtest.h>
 

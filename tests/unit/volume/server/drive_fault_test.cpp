@@ -1,4 +1,4 @@
-// Tests a drive on a disk that lies or fails (docs/faults.md).
+// Tests a drive on a disk that lies or fails (docs/internals/faults.md).
 
 #include <gtest/gtest.h>
 

@@ -209,7 +209,8 @@ Result<> DriveRig::stop() {
   return stopped;
 }
 
-/// Unlike a real crash, the rig closes the index, which can block beside an attempt to recover (docs/rocksdb.md).
+/// Unlike a real crash, the rig closes the index, which can block beside an attempt to recover
+/// (docs/internals/rocksdb.md).
 void DriveRig::await_idle_recovery() {
   // A failing attempt checks for space a few times. After it, RocksDB only repeats that check.
   const unsigned enough = space_checks + 20;

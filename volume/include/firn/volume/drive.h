@@ -19,7 +19,7 @@
 
 namespace firn::volume {
 
-/// A file that may lie in a directory before it is formatted: docs/formats/drive.md.
+/// A file that may lie in a directory before it is formatted: docs/internals/formats/drive.md.
 inline constexpr std::string_view kRestoreMark = "restoring";
 
 /// The identity stored in a drive directory. Written by `Drive::format`. Only `drives` can change later.
@@ -101,7 +101,7 @@ struct ScrubReport {
 /// One drive: a directory with identity, segments and an index.
 ///
 /// Threads: as DriveService. `on_*` callbacks come on an io thread and must return at once.
-/// Durability: as DriveService; the formats are docs/formats/{drive,segment,record,index}.md.
+/// Durability: as DriveService; the formats are docs/internals/formats/{drive,segment,record,index}.md.
 /// Memory: some MB for the index, 48 bytes per record of the segment being filled, and at most
 /// `kUnsyncedBytesMax` of appends are waiting for a flush.
 class Drive : public DriveService {
@@ -136,9 +136,9 @@ class Drive : public DriveService {
   static Task<> format(Disk& disk, std::string directory, DriveIdentity identity);
   /// Changes nothing. Errc::corrupt if the identity file has no valid copy.
   static Task<DriveInspection> inspect(Disk& disk, std::string directory);
-  /// Opens a formatted drive: see "What start-up does" in docs/formats/drive.md. Errc::already_exists when another
-  /// process has it. `runtime` and `disk` must outlive the drive, and `stop` must be awaited before the runtime stops.
-  /// Shared: clients and background work hold it, in no order.
+  /// Opens a formatted drive: see "What start-up does" in docs/internals/formats/drive.md. Errc::already_exists when
+  /// another process has it. `runtime` and `disk` must outlive the drive, and `stop` must be awaited before the runtime
+  /// stops. Shared: clients and background work hold it, in no order.
   static Task<std::shared_ptr<Drive>> open(Runtime& runtime, Disk& disk, std::string directory, Options options);
 
   virtual const std::string& directory() const = 0;

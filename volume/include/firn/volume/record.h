@@ -20,7 +20,7 @@ inline constexpr std::uint32_t kBlocksMax = kChunkBytesMax / kBlockBytes;
 inline constexpr std::uint16_t kRecordVersion = 1;
 inline constexpr std::uint64_t kRecordMagic = 0x0D5243524E524946ULL;  // "FIRNRCR\r", little endian.
 
-/// The header page of a shard record, followed by the chunk's blocks. docs/formats/record.md is the
+/// The header page of a shard record, followed by the chunk's blocks. docs/internals/formats/record.md is the
 /// human version. Written together with its chunk, never changed in place.
 struct RecordHeader {
   std::uint64_t magic;

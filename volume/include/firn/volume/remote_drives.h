@@ -44,9 +44,9 @@ struct PeerStatus {
   std::size_t drives = 0;
 };
 
-/// The drives of other nodes, over the shard protocol (docs/formats/shard-protocol.md). Keeps one connection per io
-/// thread and peer, opened on demand and reopened automatically. The first io thread's connection is always kept open,
-/// and reports the peer's liveness and drives.
+/// The drives of other nodes, over the shard protocol (docs/internals/formats/shard-protocol.md). Keeps one connection
+/// per io thread and peer, opened on demand and reopened automatically. The first io thread's connection is always kept
+/// open, and reports the peer's liveness and drives.
 ///
 /// Threads: any; drive calls on io threads, each over its thread's connection. Events run on the first io thread and
 /// must not block.

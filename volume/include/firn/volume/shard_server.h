@@ -14,7 +14,7 @@
 
 namespace firn::volume {
 
-/// Serves this node's drives to its peers, over the shard protocol (docs/formats/shard-protocol.md).
+/// Serves this node's drives to its peers, over the shard protocol (docs/internals/formats/shard-protocol.md).
 ///
 /// Threads: any; a connection stays on the io thread that took it, and so do its requests.
 /// Durability: as DriveService; an answer is sent when the drive's call has returned.

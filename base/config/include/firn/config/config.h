@@ -139,7 +139,7 @@ struct Config {
   std::vector<std::string> unsupported;
 };
 
-/// An empty file on the drives of a store that was created with normalised settings (docs/formats/drive.md).
+/// An empty file on the drives of a store that was created with normalised settings (docs/internals/formats/drive.md).
 inline constexpr std::string_view kNormalisedMark = "firn.settings-v2";
 
 /// Length limits of the root user and password. The minimums match MinIO's, so a migration needs no new credentials.

@@ -10,7 +10,7 @@
 
 namespace firn::server {
 
-// Drives that work, but should get no new data: docs/decisions/0086. No I/O and no clock.
+// Drives that work, but should get no new data: docs/internals/decisions/0086. No I/O and no clock.
 
 struct DriveCondition {
   bool full = false;

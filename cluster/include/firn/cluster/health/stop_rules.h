@@ -10,7 +10,7 @@
 #include "firn/cluster/health/stop_verdict.h"
 #include "firn/metadata/unreadable.h"
 
-/// When a node may stop, and when it holds a rollout: docs/decisions/0085. No I/O and no clock.
+/// When a node may stop, and when it holds a rollout: docs/internals/decisions/0085. No I/O and no clock.
 namespace firn::server {
 
 /// The latest heartbeat of each other node, or the error of the request for it.

@@ -14,7 +14,7 @@
 
 namespace firn::server {
 
-// Node numbers that the cluster assigns: docs/formats/node-numbers.md. No I/O.
+// Node numbers that the cluster assigns: docs/internals/formats/node-numbers.md. No I/O.
 
 using NodeAddress = config::Config::Node;
 

@@ -9,7 +9,8 @@
 
 namespace firn::server {
 
-/// One node's part in a plan of `firn recover`, which its next start carries out: docs/formats/recovery-mark.md.
+/// One node's part in a plan of `firn recover`, which its next start carries out:
+/// docs/internals/formats/recovery-mark.md.
 struct RecoveryMark {
   enum class Role : std::uint8_t {
     force,    ///< It becomes the only voter.

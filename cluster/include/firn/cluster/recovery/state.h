@@ -10,7 +10,7 @@
 namespace firn::server {
 
 /// A restore or a forced membership (a "recovery") raises the map version, and the next lease of every metadata group,
-/// by at least this much. Ordinary changes raise them by one. See docs/decisions/0025.
+/// by at least this much. Ordinary changes raise them by one. See docs/internals/decisions/0025.
 inline constexpr std::uint64_t kRecoveryStep = 1ULL << 32;
 
 /// True if the metadata went through a recovery at any time.

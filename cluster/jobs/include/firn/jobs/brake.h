@@ -16,7 +16,7 @@ namespace firn::metadata {
 class Client;
 }
 
-/// The one pause of all deletion by age or outside the store: docs/decisions/0071.
+/// The one pause of all deletion by age or outside the store: docs/internals/decisions/0071.
 namespace firn::jobs {
 
 enum class PauseReason : std::uint8_t { restore, copy, tier, promotion, clock };

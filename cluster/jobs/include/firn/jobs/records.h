@@ -7,8 +7,8 @@
 #include "firn/metadata/client.h"
 #include "firn/metadata/entry_value.h"
 
-/// Small records in the metadata's configuration rows: docs/formats/deletion-pause.md. Unlike entries, they can be
-/// written at feature level 1 and on full drives. The last write wins.
+/// Small records in the metadata's configuration rows: docs/internals/formats/deletion-pause.md. Unlike entries, they
+/// can be written at feature level 1 and on full drives. The last write wins.
 namespace firn::jobs {
 
 /// A missing record has its default values.

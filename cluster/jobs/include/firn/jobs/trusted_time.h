@@ -6,8 +6,8 @@
 
 namespace firn::jobs {
 
-/// The record of the last time at which the store trusted its clock: docs/decisions/0071. Stored by position: append
-/// only.
+/// The record of the last time at which the store trusted its clock: docs/internals/decisions/0071. Stored by position:
+/// append only.
 struct TrustedTime {
   UnixMs time_ms = 0;
 };

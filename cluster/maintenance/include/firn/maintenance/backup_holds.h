@@ -7,7 +7,7 @@
 #include "firn/metadata/client.h"
 
 /// A hold keeps the extents that a metadata backup refers to on the drives, after they have lost their last reference.
-/// See docs/decisions/0110.
+/// See docs/internals/decisions/0110.
 namespace firn::objects {
 
 // These structs are stored by member position (wire.h): append only.

@@ -2,8 +2,8 @@
 
 #include "firn/metadata/client.h"
 
-/// After a recovery, an unreferenced pack can hold the only copy of an object (docs/decisions/0068). While packs are
-/// kept, nothing deletes the shards of an unreferenced extent that may be a pack.
+/// After a recovery, an unreferenced pack can hold the only copy of an object (docs/internals/decisions/0068). While
+/// packs are kept, nothing deletes the shards of an unreferenced extent that may be a pack.
 namespace firn::objects {
 
 Task<bool> packs_are_kept(metadata::Client& metadata);

@@ -10,7 +10,7 @@
 #include "firn/node/services.h"
 #include "firn/volume/drive_service.h"
 
-/// Packing of small objects into shared extents: docs/decisions/0068. Everything here runs on io thread 0.
+/// Packing of small objects into shared extents: docs/internals/decisions/0068. Everything here runs on io thread 0.
 namespace firn::server {
 
 /// The job `pack`. It packs versions that are older than `age`, and repacks the packs that have lost versions. It is

@@ -52,7 +52,7 @@ class RootComparison {
 };
 
 /// The format in which a standalone server stores the credential under `metadata::kRootEntry`
-/// (docs/formats/configuration-entries.md).
+/// (docs/internals/formats/configuration-entries.md).
 std::string encode_root(const config::Config::Credential& pair);
 Result<config::Config::Credential> decode_root(std::string_view value);
 

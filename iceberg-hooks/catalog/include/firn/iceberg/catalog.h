@@ -88,7 +88,7 @@ std::string new_uuid();
 /// Whether the key prefix of a table's location also holds a Delta or Hudi table.
 Task<bool> holds_other_format(objects::Store& store, BucketId bucket, const std::string& prefix);
 
-/// The tables and views of all warehouses, without HTTP. See docs/decisions/0039.
+/// The tables and views of all warehouses, without HTTP. See docs/internals/decisions/0039.
 ///
 /// Threads: callable from any io thread. Large documents are processed on the blocking pool.
 /// Durability: a change that returns a value is durable. After Errc::ambiguous it may or may not have happened.

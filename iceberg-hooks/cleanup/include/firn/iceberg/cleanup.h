@@ -13,7 +13,7 @@
 #include "firn/base/result.h"
 #include "firn/iceberg/table_job.h"
 
-/// Snapshot expiry, orphan removal and the trash (docs/decisions/0044).
+/// Snapshot expiry, orphan removal and the trash (docs/internals/decisions/0044).
 ///
 /// A table from which nothing may be removed gets a report with the reason, not an error.
 namespace firn::iceberg {

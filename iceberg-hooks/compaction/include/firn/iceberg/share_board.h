@@ -14,7 +14,7 @@
 
 namespace firn::iceberg {
 
-/// Passes shares of a compaction's batch to free job slots on any node. See docs/decisions/0096.
+/// Passes shares of a compaction's batch to free job slots on any node. See docs/internals/decisions/0096.
 ///
 /// Threads: the job's coroutine. Errors: the metadata's, and those of JobControl::checkpoint.
 class ShareBoard {

@@ -9,7 +9,7 @@
 #include "firn/iceberg/table_metadata.h"
 
 /// Keeps the times in a validated table document in order when clocks differ. One time in the future hides all later
-/// snapshots from time travel and from expiry, and Java's writers refuse the table. See docs/decisions/0082.
+/// snapshots from time travel and from expiry, and Java's writers refuse the table. See docs/internals/decisions/0082.
 namespace firn::iceberg {
 
 /// Java rejects metadata whose logs run backwards by more than this.

@@ -7,7 +7,7 @@
 namespace firn::iceberg {
 
 /// The catalog sets this property if a table's location was chosen with S3 rights that can be revoked. Rights to the
-/// table then reach only its committed files. See docs/decisions/0062.
+/// table then reach only its committed files. See docs/internals/decisions/0062.
 inline constexpr std::string_view kSharedLocationProperty = "firn.shared-location";
 
 inline bool has_shared_location(const TableMetadata& table) {

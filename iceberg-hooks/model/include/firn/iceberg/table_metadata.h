@@ -15,7 +15,7 @@
 namespace firn::iceberg {
 
 /// If this table property is "true", the metadata files that have left the log are removed even without a policy. If it
-/// is "false", no expiry removes them. See docs/decisions/0084.
+/// is "false", no expiry removes them. See docs/internals/decisions/0084.
 inline constexpr std::string_view kExpireMetadataProperty = "firn.expire.metadata-files";
 inline constexpr std::string_view kDeleteAfterCommitProperty = "write.metadata.delete-after-commit.enabled";
 

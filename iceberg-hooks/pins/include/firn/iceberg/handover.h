@@ -11,7 +11,8 @@
 #include "firn/metadata/entries.h"
 
 /// Lets a job commit between a writer's commit and the response to it, so that the response shows both. The job and
-/// the writer's request may be on different nodes. No table depends on it for its correctness: see docs/decisions/0074.
+/// the writer's request may be on different nodes. No table depends on it for its correctness: see
+/// docs/internals/decisions/0074.
 namespace firn::iceberg {
 
 /// An entry in the scope of the table's metadata group, under the table's key.

@@ -10,8 +10,8 @@
 #include "firn/base/result.h"
 #include "firn/metadata/client.h"
 
-/// The catalog's observations of a table's writers, from which compaction derives its holds. See docs/decisions/0089.
-/// Members are stored by position: append only.
+/// The catalog's observations of a table's writers, from which compaction derives its holds. See
+/// docs/internals/decisions/0089. Members are stored by position: append only.
 namespace firn::iceberg {
 
 /// Reads renew a hold for at most this many of its periods, so that a dashboard with a writer's key starves no table.

@@ -14,7 +14,7 @@ namespace firn::iceberg {
 
 class TableMetadata;
 
-/// Keeps the pins of catalog tables equal to the files that their metadata reaches (docs/decisions/0040).
+/// Keeps the pins of catalog tables equal to the files that their metadata reaches (docs/internals/decisions/0040).
 ///
 /// Threads: callable from any io thread. Avro and JSON are decoded on the blocking pool.
 /// Durability: all state is in the metadata tier, so any node continues the work after a restart.

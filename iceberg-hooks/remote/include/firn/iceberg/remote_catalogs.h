@@ -65,7 +65,7 @@ struct RemoteTable {
   metadata::Bucket bucket;              ///< Holds the table's location.
 };
 
-/// The other Iceberg REST catalogs whose tables Firn maintains. See docs/decisions/0045.
+/// The other Iceberg REST catalogs whose tables Firn maintains. See docs/internals/decisions/0045.
 ///
 /// Threads: callable from any io thread. No call waits for a catalog other than the one it names.
 /// Errors: every error has a `message` for operators, without secrets. Errc::not_found: no such catalog.

@@ -10,7 +10,7 @@ namespace firn::iceberg {
 
 struct SchedulerContext;
 
-/// The server side of `firn table dropped`, `undrop` and `forget`. See docs/decisions/0090.
+/// The server side of `firn table dropped`, `undrop` and `forget`. See docs/internals/decisions/0090.
 ///
 /// Threads: io thread 0. An interrupted command can be repeated.
 /// `id` chooses among several dropped tables of one name. Empty: the last one that was dropped.

@@ -55,7 +55,7 @@ struct SchedulerOptions {
   std::function<DriveRoom()> drive_room = {};  ///< Called on io thread 0.
 };
 
-/// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/decisions/0046.
+/// Runs this node's share of the table maintenance jobs, requested and automatic. See docs/internals/decisions/0046.
 ///
 /// Threads: io thread 0.
 /// Durability: all state is in the metadata tier, so any node continues a job that another has left.

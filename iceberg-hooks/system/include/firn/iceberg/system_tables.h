@@ -50,7 +50,7 @@ struct SystemTableOptions {
   std::vector<std::filesystem::path> drives = {};  ///< For audit records that a stop cannot commit.
 };
 
-/// Writes the audit table and the buckets' journal tables. See docs/decisions/0080.
+/// Writes the audit table and the buckets' journal tables. See docs/internals/decisions/0080.
 ///
 /// Threads: io thread 0, except for the audit sink. Must outlive the gateway's requests and the job runner's last step.
 /// Durability: a journal gets each change exactly once. Audit records are in memory until they are committed, and a

@@ -16,7 +16,7 @@ namespace firn::tiers {
 class Mover;
 }
 
-/// Moves the files of a table of the built-in catalog to tiers and back (docs/decisions/0053).
+/// Moves the files of a table of the built-in catalog to tiers and back (docs/internals/decisions/0053).
 namespace firn::iceberg {
 
 struct BucketTiering {

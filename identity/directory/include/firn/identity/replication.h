@@ -8,7 +8,8 @@
 #include "firn/identity/directory.h"
 #include "firn/identity/position.h"
 
-/// The directory between sites (docs/formats/identity.md). Members of these structs are sent by position (wire.h).
+/// The directory between sites (docs/internals/formats/identity.md). Members of these structs are sent by position
+/// (wire.h).
 namespace firn::identity {
 
 /// An encoded record with its secrets in the clear. An empty value means that the record is absent.

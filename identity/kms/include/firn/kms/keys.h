@@ -46,7 +46,7 @@ struct Status {
   bool needs_accepted_key = false;  ///< A stored key is still wrapped by the accepted cluster key.
 };
 
-/// The keys of this site: bucket keys, and the keys that seal stored secrets (docs/formats/keys.md).
+/// The keys of this site: bucket keys, and the keys that seal stored secrets (docs/internals/formats/keys.md).
 ///
 /// Threads: any io thread.
 class Keys {

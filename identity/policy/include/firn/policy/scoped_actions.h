@@ -14,7 +14,7 @@ inline constexpr std::string_view kReadTableData = "s3tables:GetTableData", kWri
 /// Another name for a table must not give its caller any of these.
 inline constexpr std::array kTableRights{kReadTableData, kWriteTableData, kLoadTable, kCommitTable, kDropTable};
 
-/// A "firn:" action that has a bucket or a table as its resource. See docs/decisions/0091.
+/// A "firn:" action that has a bucket or a table as its resource. See docs/internals/decisions/0091.
 struct ScopedAction {
   enum class On : std::uint8_t { bucket, tables };
   enum class Holder : std::uint8_t { team, platform };  ///< `firn grant admin` gives those of a team.

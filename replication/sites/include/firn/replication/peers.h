@@ -12,7 +12,7 @@
 #include "firn/replication/call_codec.h"
 #include "firn/replication/site_set.h"
 
-/// Calls to other sites: docs/formats/site-protocol.md.
+/// Calls to other sites: docs/internals/formats/site-protocol.md.
 ///
 /// A call is a plain struct (wire.h) with a `Response` struct and a `static constexpr std::string_view kCall`.
 namespace firn::replication {

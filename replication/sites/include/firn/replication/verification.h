@@ -9,7 +9,8 @@
 #include "firn/metadata/replay.h"
 #include "firn/replication/services.h"
 
-/// Compares replicas with their writers while clients write: docs/formats/site-protocol.md. It changes nothing.
+/// Compares replicas with their writers while clients write: docs/internals/formats/site-protocol.md. It changes
+/// nothing.
 namespace firn::replication {
 
 struct VerificationPlan {

@@ -12,7 +12,7 @@
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
 
-// The names of the files at a backup location: docs/formats/backups.md.
+// The names of the files at a backup location: docs/internals/formats/backups.md.
 
 namespace firn::backup {
 

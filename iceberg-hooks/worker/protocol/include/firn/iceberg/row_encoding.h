@@ -8,7 +8,7 @@
 
 #include "firn/base/varint.h"
 
-/// Rows for WriteTask: docs/formats/worker-protocol.md#rows.
+/// Rows for WriteTask: docs/internals/formats/worker-protocol.md#rows.
 namespace firn::iceberg {
 
 /// Appends one row's values to a string, in the order of the table's schema.

@@ -8,7 +8,7 @@
 #include "firn/base/result.h"
 #include "firn/iceberg/worker_tasks.h"
 
-/// The messages between firnd and firn-table-worker. docs/formats/worker-protocol.md describes them.
+/// The messages between firnd and firn-table-worker. docs/internals/formats/worker-protocol.md describes them.
 namespace firn::iceberg::protocol {
 
 /// Raise it with every change to a frame, a payload or the blocks of sorted runs: an upgrade replaces the worker

@@ -4,7 +4,7 @@
 
 #include "firn/base/result.h"
 
-/// The table worker's sandbox: docs/decisions/0041.
+/// The table worker's sandbox: docs/internals/decisions/0041.
 namespace firn::iceberg {
 
 /// From here on, the process can only compute, allocate memory and use its open descriptors. Other system calls fail

@@ -9,7 +9,7 @@
 #include "firn/events/rules.h"
 #include "firn/metadata/entries.h"
 
-/// The stored notification configuration of a bucket. See docs/decisions/0052.
+/// The stored notification configuration of a bucket. See docs/internals/decisions/0052.
 namespace firn::events {
 
 /// Stored by member position (wire.h): append only.

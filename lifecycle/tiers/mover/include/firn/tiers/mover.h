@@ -61,8 +61,8 @@ struct RecoveryStatus {
 /// Moves versions to tiers and back, and deletes the tier objects that nothing refers to.
 ///
 /// Threads: one coroutine per call, on any io thread.
-/// Durability: a version changes its place in one command, after the new copy is durable. See docs/decisions/0050.
-/// Memory: a transition holds one pack of at most 32 MiB. Larger versions are streamed.
+/// Durability: a version changes its place in one command, after the new copy is durable. See
+/// docs/internals/decisions/0050. Memory: a transition holds one pack of at most 32 MiB. Larger versions are streamed.
 class Mover {
  public:
   /// The arguments must outlive the mover.

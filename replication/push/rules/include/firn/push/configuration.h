@@ -11,7 +11,7 @@
 #include "firn/push/rules.h"
 #include "firn/push/target.h"
 
-/// The stored replication configuration of a bucket. See docs/decisions/0057.
+/// The stored replication configuration of a bucket. See docs/internals/decisions/0057.
 namespace firn::push {
 
 // Both structs are stored by member position (wire.h): append only.
