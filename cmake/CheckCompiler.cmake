@@ -2,7 +2,7 @@
 
 if(NOT FIRN_COMPILER_PASSED)
   try_run(check_status check_compiled SOURCES ${CMAKE_SOURCE_DIR}/cmake/check_coroutines.cpp NO_CACHE
-          CXX_STANDARD 20 COMPILE_OUTPUT_VARIABLE check_errors RUN_OUTPUT_VARIABLE check_output)
+          CXX_STANDARD 23 COMPILE_OUTPUT_VARIABLE check_errors RUN_OUTPUT_VARIABLE check_output)
   set(compiler "${CMAKE_CXX_COMPILER} (${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION})")
   set(advice "Use clang 19 or later: run cmake --fresh with -DCMAKE_CXX_COMPILER=clang++-22.")
   if(NOT check_compiled)
