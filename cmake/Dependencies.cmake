@@ -81,22 +81,12 @@ else()
   find_program(FIRN_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
 endif()
 
-# Cargo.lock needs Rust 1.80. Ubuntu 24.04 defaults to 1.75 and installs newer versions under /usr/lib/rust-VERSION.
-function(firn_check_cargo usable cargo)
-  execute_process(COMMAND ${cargo} --version OUTPUT_VARIABLE version ERROR_QUIET)
-  if(NOT version MATCHES "^cargo ([0-9.]+)" OR CMAKE_MATCH_1 VERSION_LESS 1.80)
-    set(${usable} FALSE PARENT_SCOPE)
-  endif()
-endfunction()
-file(GLOB versioned_rust /usr/lib/rust-*/bin)
-find_program(FIRN_CARGO NAMES cargo cargo-web PATHS $ENV{HOME}/.cargo/bin ${versioned_rust} VALIDATOR firn_check_cargo)
+# Cargo checks the version of Rust, which metadata/raft/Cargo.toml names.
+find_program(FIRN_CARGO cargo PATHS $ENV{HOME}/.cargo/bin)
 if(NOT FIRN_CARGO)
-  message(FATAL_ERROR "Firn needs cargo and rustc 1.80 or later. See docs/operations/installing.md.")
+  message(FATAL_ERROR "Firn needs cargo and rustc. See docs/operations/installing.md.")
 endif()
 set(FIRN_CARGO_ENV ${FIRN_RUST_LOCKED_ENV})
-if(FIRN_CARGO MATCHES "^(/usr/lib/rust-[^/]+/bin)/")
-  set(FIRN_CARGO_ENV RUSTC=${CMAKE_MATCH_1}/rustc)
-endif()
 
 # xxHash compiled into the caller: XXH_INLINE_ALL, no library.
 add_library(xxHash::headers INTERFACE IMPORTED GLOBAL)

@@ -10,8 +10,9 @@ install(FILES deploy/helm/firn/files/alerts.yaml DESTINATION ${CMAKE_INSTALL_DAT
 install(FILES deploy/completion/firnd.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME firnd)
 
 # firnd looks for the worker in ../lib/firn, whatever the library directory of the distribution is.
+cmake_path(SET worker_dir NORMALIZE ${CMAKE_INSTALL_BINDIR}/../lib/firn)
+include(CxxRuntime)
 if(TARGET firn-table-worker)
-  cmake_path(SET worker_dir NORMALIZE ${CMAKE_INSTALL_BINDIR}/../lib/firn)
   install(TARGETS firn-table-worker RUNTIME DESTINATION ${worker_dir})
   install(FILES $<TARGET_FILE:Arrow::arrow> $<TARGET_FILE:Arrow::parquet> DESTINATION ${worker_dir})
   install(FILES ${FIRN_ARROW_LICENSE} ${FIRN_ARROW_NOTICE} DESTINATION ${CMAKE_INSTALL_DOCDIR}/arrow)

@@ -139,6 +139,20 @@ def arrow_wheel(build: pathlib.Path) -> tuple[Component, pathlib.Path]:
                      notices=tuple(sorted(root.glob("*.dist-info/licenses/*.txt")))), root
 
 
+def carried_runtime(build: pathlib.Path) -> dict[pathlib.Path, Component]:
+    """Returns the C++ runtime that cmake/CxxRuntime.cmake installs, if any, by the prefix of its GCC."""
+    found = re.search(r"^FIRN_CXX_RUNTIME:INTERNAL=(.+)", (build / "CMakeCache.txt").read_text(), re.MULTILINE)
+    if not found:
+        return {}
+    version = found[1].rpartition(".so.")[2]
+    prefix = re.sub(r"/lib(64)?/.*", "", found[1])
+    return {pathlib.Path(prefix): Component(
+        "libstdc++", version, f"pkg:generic/libstdc%2B%2B@{version}", "bundled",
+        license="GPL-3.0-or-later WITH GCC-exception-3.1",
+        notice_text="libstdc++ and libgcc_s are part of GCC. Copyright Free Software Foundation, Inc.\n"
+                    "Their source is at https://gcc.gnu.org.")}
+
+
 def library_components(build: pathlib.Path, commands: list[list[str]], programs: list[pathlib.Path],
                        target: Target) -> list[Component]:
     objects = [words[words.index("-o") + 1] for words in commands if "-c" in words and "-o" in words]
@@ -148,7 +162,8 @@ def library_components(build: pathlib.Path, commands: list[list[str]], programs:
             "headers": {line.strip() for line in listed if line.startswith(" ")}}
     if target.locked:
         del used["shared"]  # A release bundles them all.
-    own = (build, pathlib.Path(__file__).resolve().parents[2], arrow_wheel(build)[1])
+    runtime = carried_runtime(build)
+    own = (build, pathlib.Path(__file__).resolve().parents[2], arrow_wheel(build)[1], *runtime)
     # These libraries are inside the checkout, where ccache makes paths relative.
     libraries = target.locked or (target.root if target.machine else None)
 
@@ -162,7 +177,7 @@ def library_components(build: pathlib.Path, commands: list[list[str]], programs:
         absolute = {pathlib.Path(os.path.normpath(build / path)) for path in paths}
         for component in packaged_components(map(str, filter(is_outside, absolute)), linkage, target):
             found.setdefault(component.name, component)
-    return list(found.values())
+    return [*found.values(), *runtime.values()]
 
 
 def license_files(crate: pathlib.Path) -> tuple[pathlib.Path, ...]:

@@ -10,11 +10,16 @@ if(CMAKE_CROSSCOMPILING)
   set(raft_library ${raft_target}/${FIRN_RUST_TARGET}/release/libfirn_raft.a)
   list(APPEND FIRN_CARGO_ENV CARGO_BUILD_TARGET=${FIRN_RUST_TARGET} ${FIRN_RUST_CROSS_ENV})
 endif()
+set(cargo_options --release --locked --quiet)
+if(FIRN_LOCKED_PREFIX OR CMAKE_CROSSCOMPILING)
+  # The lock and Debian's sysroot bring their own Rust, which can be a few releases behind.
+  list(APPEND cargo_options --ignore-rust-version)
+endif()
 file(GLOB raft_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.rs)
 
 add_custom_command(
   OUTPUT ${raft_library}
-  COMMAND ${CMAKE_COMMAND} -E env CARGO_TARGET_DIR=${raft_target} ${FIRN_CARGO_ENV} ${FIRN_CARGO} build --release --locked --quiet
+  COMMAND ${CMAKE_COMMAND} -E env CARGO_TARGET_DIR=${raft_target} ${FIRN_CARGO_ENV} ${FIRN_CARGO} build ${cargo_options}
   # Cargo leaves what has not changed as old as it was.
   COMMAND ${CMAKE_COMMAND} -E touch ${raft_library}
   DEPENDS ${raft_sources} Cargo.toml Cargo.lock include/firn_raft.h
