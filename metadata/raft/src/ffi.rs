@@ -1,5 +1,8 @@
 //! The C ABI, documented in include/firn_raft.h. The two files change together.
 
+// Every unsafe function here is unsafe as a whole: it relies on the header's contract for its pointers.
+#![allow(unsafe_op_in_unsafe_fn)]
+
 use std::ffi::{c_char, c_void, CStr, CString};
 use std::path::PathBuf;
 use std::ptr;
@@ -193,7 +196,7 @@ pub struct FirnRaft(Engine);
 
 /// # Safety
 /// `text` came from a function of this library, and is not used again.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_free_text(text: *mut c_char) {
     if !text.is_null() {
         drop(CString::from_raw(text));
@@ -202,7 +205,7 @@ pub unsafe extern "C" fn firn_raft_free_text(text: *mut c_char) {
 
 /// # Safety
 /// All pointers are good; the callbacks are until `firn_raft_close` has returned.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_open(
     drives: *const FirnRaftDrive,
     count: usize,
@@ -222,7 +225,7 @@ pub unsafe extern "C" fn firn_raft_open(
 
 /// # Safety
 /// The handle is open; `out` is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_recovered(raft: *const FirnRaft, out: *mut FirnRaftRecovered) -> *mut c_char {
     answer((*raft).0.recovered().map(|found| {
         *out = FirnRaftRecovered {
@@ -236,7 +239,7 @@ pub unsafe extern "C" fn firn_raft_recovered(raft: *const FirnRaft, out: *mut Fi
 
 /// # Safety
 /// The handle is open and not started; `voters` has `count` numbers.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_begin(
     raft: *const FirnRaft,
     member: u64,
@@ -249,14 +252,14 @@ pub unsafe extern "C" fn firn_raft_begin(
 
 /// # Safety
 /// The handle is open and not started.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_renumber(raft: *const FirnRaft, member: u64) {
     (*raft).0.renumber(member);
 }
 
 /// # Safety
 /// The handle is open; `voters` has room for so many.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_standpoint(
     raft: *const FirnRaft,
     out: *mut FirnRaftStandpoint,
@@ -278,7 +281,7 @@ pub unsafe extern "C" fn firn_raft_standpoint(
 
 /// # Safety
 /// The handle is open and not started; `entry` is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_stand_alone(
     raft: *const FirnRaft,
     seconds: u64,
@@ -289,7 +292,7 @@ pub unsafe extern "C" fn firn_raft_stand_alone(
 
 /// # Safety
 /// The handle is open and not started; `times` is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_start(
     raft: *const FirnRaft,
     times: *const FirnRaftTimes,
@@ -306,7 +309,7 @@ pub unsafe extern "C" fn firn_raft_start(
 
 /// # Safety
 /// The handle is open; `entries` has `count` of them.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_propose(raft: *const FirnRaft, entries: *const FirnRaftBytes, count: usize) {
     let copied = list(entries, count).iter();
     let entries = copied.map(|entry| Bytes::copy_from_slice(slice(*entry))).collect();
@@ -315,21 +318,21 @@ pub unsafe extern "C" fn firn_raft_propose(raft: *const FirnRaft, entries: *cons
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_read(raft: *const FirnRaft, request: u64) {
     (*raft).0.send(Input::Read(request));
 }
 
 /// # Safety
 /// The handle is open; the message is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_receive(raft: *const FirnRaft, message: FirnRaftBytes) {
     (*raft).0.send(Input::Message(slice(message).to_vec()));
 }
 
 /// # Safety
 /// The handle is open; the text is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_give_up(raft: *const FirnRaft, why: FirnRaftBytes) {
     let why = String::from_utf8_lossy(slice(why)).into_owned();
     (*raft).0.send(Input::Failed(why));
@@ -337,14 +340,14 @@ pub unsafe extern "C" fn firn_raft_give_up(raft: *const FirnRaft, why: FirnRaftB
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_unreachable(raft: *const FirnRaft, node: u32) {
     (*raft).0.send(Input::Unreachable(node.into()));
 }
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_change(raft: *const FirnRaft, kind: u8, member: u64) {
     let kind = match kind {
         0 => ConfChangeType::AddLearnerNode,
@@ -356,49 +359,49 @@ pub unsafe extern "C" fn firn_raft_change(raft: *const FirnRaft, kind: u8, membe
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_transfer(raft: *const FirnRaft, to: u64) {
     (*raft).0.send(Input::Transfer(to));
 }
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_compact(raft: *const FirnRaft, index: u64) {
     (*raft).0.send(Input::Compact(index));
 }
 
 /// # Safety
 /// The handle is open; the name is good.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_offer_snapshot(raft: *const FirnRaft, index: u64, name: FirnRaftBytes) {
     (*raft).0.send(Input::SnapshotMade(index, slice(name).to_vec()));
 }
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_withdraw_snapshot(raft: *const FirnRaft) {
     (*raft).0.send(Input::SnapshotGone);
 }
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_snapshot_fetched(raft: *const FirnRaft, fetched: bool) {
     (*raft).0.send(Input::SnapshotFetched(fetched));
 }
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_snapshot_refused(raft: *const FirnRaft, member: u64) {
     (*raft).0.send(Input::SnapshotRefused(member));
 }
 
 /// # Safety
 /// The handle is open; `directory` is a text.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_add_drive(
     raft: *const FirnRaft,
     drive: u16,
@@ -409,14 +412,14 @@ pub unsafe extern "C" fn firn_raft_add_drive(
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_drop_drive(raft: *const FirnRaft, drive: u16) {
     (*raft).0.copies.drop_drive(drive);
 }
 
 /// # Safety
 /// The handle is open; `out` has room for `room` numbers.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_drives(raft: *const FirnRaft, out: *mut u16, room: usize) -> usize {
     let drives = (*raft).0.copies.drives();
     for (place, drive) in drives.iter().take(room).enumerate() {
@@ -427,7 +430,7 @@ pub unsafe extern "C" fn firn_raft_drives(raft: *const FirnRaft, out: *mut u16, 
 
 /// # Safety
 /// The handle is open; `status` is good and `members` has room for `room` of them.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_status(
     raft: *const FirnRaft,
     status: *mut FirnRaftStatus,
@@ -459,14 +462,14 @@ pub unsafe extern "C" fn firn_raft_status(
 
 /// # Safety
 /// The handle is open.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_stop(raft: *const FirnRaft) {
     (*raft).0.stop();
 }
 
 /// # Safety
 /// The handle is open, and not used again.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn firn_raft_close(raft: *mut FirnRaft) {
     if !raft.is_null() {
         Box::from_raw(raft).0.close();

@@ -33,10 +33,10 @@ pub fn remove_unbegun(directory: &Path) -> Result<()> {
             }
         }
         files.sort();
-        if let [.., _, last] = files.as_slice() {
-            if !is_begun(last)? {
-                fs::remove_file(last)?;
-            }
+        if let [.., _, last] = files.as_slice()
+            && !is_begun(last)?
+        {
+            fs::remove_file(last)?;
         }
     }
     Ok(())
