@@ -78,6 +78,8 @@ else()
   firn_find_library(grpc::grpc++ grpcpp/grpcpp.h LIBRARY grpc++)
   firn_find_library(absl::synchronization absl/synchronization/mutex.h LIBRARY absl_synchronization)  # For gRPC's headers.
   target_link_libraries(grpc::grpc++ INTERFACE grpc::grpc grpc::gpr absl::synchronization)
+  # Debian's Abseil includes <ciso646>, which has a #warning in newer versions of libstdc++.
+  target_compile_options(grpc::grpc++ INTERFACE -Wno-cpp)
   find_program(FIRN_GRPC_PLUGIN grpc_cpp_plugin REQUIRED)
 endif()
 
