@@ -8,12 +8,23 @@ from harness.firn import Firn
 from harness.identities import Identity, document, iam
 from harness.ldap import sign_in
 from harness.steady_clients import STRIPED
-from harness.system_tables import AUDIT, FAST, KEEP_ALL, await_rows, is_loss, journal_of, journal_status, rows_of
+from harness.system_tables import (
+    AUDIT,
+    FAST,
+    KEEP_ALL,
+    await_key,
+    await_rows,
+    is_loss,
+    journal_of,
+    journal_status,
+    rows_of,
+)
 from upgrade.contents_0_3_0 import OPAQUE_ETAG
 from upgrade.level_2_clients import BUCKET, RIGHTS, Level2Clients
 
 FLAGS = [*FAST, "--audit-table", AUDIT, "--opaque-etags", "--sse-c-over-http"]
 LOGIN = "ann"
+LAST_KEY = "last-change"
 
 
 class Level3Clients(Level2Clients):
@@ -64,9 +75,17 @@ class Level3Clients(Level2Clients):
     def check_journal(self, node):
         """One row for each version and marker, also for those of a repeated request."""
         listed, _ = versions.list_versions(node.wire(), BUCKET)
-        rows = await_rows(node, journal_of(BUCKET), lambda row: True, len(listed))
-        assert sorted((row["key"], row["version_id"], row["is_delete_marker"]) for row in rows) == sorted(
-            (key, version, kind == "DeleteMarker") for key, version, kind, _ in listed)
+        # The journal follows the bucket's log in order. Once it has a later change, a missing row is lost, not late.
+        node.client().put_object(Bucket=BUCKET, Key=LAST_KEY, Body=b"")
+        try:
+            rows = [row for row in await_key(node, journal_of(BUCKET), LAST_KEY) if row["key"] != LAST_KEY]
+        except AssertionError as timeout:
+            raise AssertionError(f"the journal is late, with {len(rows_of(node, journal_of(BUCKET)))} of {len(listed)} "
+                                 f"rows: {journal_status(node.client(), BUCKET)}") from timeout
+        found = collections.Counter((row["key"], row["version_id"], row["is_delete_marker"]) for row in rows)
+        wanted = collections.Counter((key, version, kind == "DeleteMarker") for key, version, kind, _ in listed)
+        assert not wanted - found, "the journal has lost rows"
+        assert not found - wanted, "the journal has extra rows"
         assert {row["requester"] for row in rows} == {self.user.access_key}
         assert "Error" not in journal_status(node.client(), BUCKET)
 
