@@ -7,7 +7,8 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
-# ./dev package installs the packages of deploy/packages.txt. The compiler cache outlives a change of the sources.
+# ./dev package installs the packages of deploy/packages.txt, and the toolchains of tools/dev/toolchains.sh.
+# The toolchains and the compiler cache outlive a change of the sources.
 RUN --mount=type=cache,target=/root/.cache ./dev package --output /package
 
 FROM debian:12-slim AS unprivileged

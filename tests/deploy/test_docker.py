@@ -55,7 +55,7 @@ def test_the_entry_point_knows_which_flags_have_no_value_or_several():
 def test_the_build_context_has_the_sources_of_the_package():
     ignored = (FOLDER / "Dockerfile.dockerignore").read_text().split()
     for path in ("dev", "deploy/packages.txt", "deploy/debian", "CMakeLists.txt", "LICENSE", "README.md", "CHANGELOG.md",
-                 "docs"):
+                 "docs", ".python-version", "tools/dev/toolchains.sh"):
         assert (REPOSITORY / path).exists()
         assert not any(fnmatch.fnmatch(path, each) or path.startswith(each + "/") for each in ignored), path
 

@@ -219,11 +219,11 @@ cmd_part() {
 }
 
 cmd_release-check() {
-  [ -x /usr/bin/python3 ] || ensure_packages build
-  exec /usr/bin/python3 -B tools/dev/release_check.py "$@"
+  ensure_packages python
+  exec python3 -B tools/dev/release_check.py "$@"
 }
 
 cmd_soak() {
-  [ -x /usr/bin/python3 ] || ensure_packages build
-  exec /usr/bin/python3 -B tools/dev/soak.py "$@"
+  ensure_packages python
+  exec python3 -B tools/dev/soak.py "$@"
 }

@@ -10,13 +10,13 @@ begin_results() {
 
 # count_junit REPORT [FOLDER]: see count_tests.py. A part of parts.txt also lists its skips, and fails a report without tests.
 count_junit() {
-  /usr/bin/python3 tools/dev/count_tests.py "$@" |
+  python3 tools/dev/count_tests.py "$@" |
     awk -v folder="$results" 'NR == 1 {print >>(folder "/counts"); next} NF {print >>(folder "/failures")}'
   if [ -n "${part:-}" ]; then
     grep -qs '<testcase' "$1" || count_failure "$part: a step ran no test"
-    /usr/bin/python3 -B tools/dev/skips.py "$@" >>"$results/failures"
+    python3 -B tools/dev/skips.py "$@" >>"$results/failures"
   fi
-  /usr/bin/python3 -B tools/dev/durations.py read "$@" >>"$results/durations"
+  python3 -B tools/dev/durations.py read "$@" >>"$results/durations"
 }
 
 count_failure() {
@@ -50,7 +50,7 @@ print_cpu_time() {
 # Prints the slowest tests, the phases, the failures and the counts. Fails if a test failed or none ran.
 finish_results() {
   local passed failed skipped
-  /usr/bin/python3 -B tools/dev/durations.py slowest "$results/durations"
+  python3 -B tools/dev/durations.py slowest "$results/durations"
   if [ -s "$results/phases" ]; then
     echo "  began    took  phase (minutes:seconds)"
     sort -s -n -t: -k1,1 -k2,2 "$results/phases"
