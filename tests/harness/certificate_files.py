@@ -6,7 +6,7 @@ import ssl
 import subprocess
 import time
 
-from harness.certificates import EXTENSIONS, KEY
+from harness.certificates import CA_KEY_USAGE, EXTENSIONS, KEY
 
 # `openssl ca` is the only command of OpenSSL 3.0 that sets the start of the validity.
 CA_SETTINGS = """[ca]
@@ -28,7 +28,7 @@ class Chain:
     def __init__(self, authority, name, starts_in=-60):
         self.folder = folder = authority.folder / name
         folder.mkdir()
-        (folder / "ca.ext").write_text("basicConstraints=critical,CA:TRUE\n")
+        (folder / "ca.ext").write_text(f"basicConstraints=critical,CA:TRUE\n{CA_KEY_USAGE}\n")
         (folder / "leaf.ext").write_text(EXTENSIONS)
         (folder / "index").touch()
         (folder / "ca.conf").write_text(CA_SETTINGS)

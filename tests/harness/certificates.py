@@ -5,6 +5,7 @@ import subprocess
 
 KEY = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
 EXTENSIONS = "subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth,clientAuth\n"
+CA_KEY_USAGE = "keyUsage=critical,keyCertSign,cRLSign"  # Python verifies strictly, and rejects a CA without it.
 
 
 class Authority:
@@ -12,7 +13,8 @@ class Authority:
         self.folder = pathlib.Path(folder)
         self.folder.mkdir(parents=True, exist_ok=True)
         self.file, self.key = self.folder / "authority.crt", self.folder / "authority.key"
-        openssl("req", "-x509", *KEY, "-days", "2", "-subj", f"/CN={name}", "-keyout", self.key, "-out", self.file)
+        openssl("req", "-x509", *KEY, "-days", "2", "-subj", f"/CN={name}", "-keyout", self.key, "-out", self.file,
+                "-addext", CA_KEY_USAGE)
 
     def issue(self, name, extensions=EXTENSIONS):
         """Certificate and key for servers and clients on 127.0.0.1; a new pair under an old name replaces it."""
