@@ -61,8 +61,9 @@ def debian_programs(package):
 
 def java(version):
     """The `java` program of a major version: the system's if there is one, otherwise conda-forge's."""
-    for release in sorted(pathlib.Path("/usr/lib/jvm").glob("*/release")):
-        if f'JAVA_VERSION="{version}' in release.read_text():
+    on_path = [pathlib.Path(program).resolve().parents[1] / "release"] if (program := shutil.which("java")) else []
+    for release in [*on_path, *sorted(pathlib.Path("/usr/lib/jvm").glob("*/release"))]:
+        if release.exists() and f'JAVA_VERSION="{version}' in release.read_text():
             return release.parent / "bin" / "java"
     prefix = CACHE / f"openjdk-{version}"
     if not prefix.exists():

@@ -16,7 +16,9 @@ from collections.abc import Mapping
 from engines import downloads
 
 PINNED = pathlib.Path(__file__).with_name("pinned")
-UV = "uv==0.13.15"
+UV = "uv==0.14.1"
+# These need versions of pyarrow and NumPy that have no build for the tests' Python. Debian 12 has this one.
+OLDER_PYTHON = {"paimon": "3.11", "superset": "3.11"}
 INHERITED_VARIABLES = ("PATH", "TMPDIR")
 
 
@@ -30,11 +32,16 @@ def uv(*arguments: str | pathlib.Path) -> None:
                     *arguments], check=True)
 
 
+def interpreter(name: str) -> str:
+    """For uv's option --python: a path or a version."""
+    return OLDER_PYTHON.get(name) or str(pathlib.Path(sys.executable).resolve())
+
+
 def virtualenv(name: str) -> pathlib.Path:
     """The `bin` directory of a virtualenv with exactly the packages of `pinned/NAME.txt`."""
     requirements = PINNED / f"{name}.txt"
-    python = pathlib.Path(sys.executable).resolve()
-    digest = hashlib.sha256(bytes(python) + requirements.read_bytes()).hexdigest()[:16]
+    python = interpreter(name)
+    digest = hashlib.sha256(python.encode() + requirements.read_bytes()).hexdigest()[:16]
     home = downloads.CACHE / f"venv-{name}-{digest}"
     home.parent.mkdir(parents=True, exist_ok=True)
     # Scripts contain the virtualenv's path, so it cannot be staged and renamed.
@@ -72,7 +79,7 @@ def shell(script: str, folder: pathlib.Path, *paths: pathlib.Path) -> str:
 
 def pin(name: str) -> None:
     """Writes `pinned/NAME.txt` with the newest versions that `pinned/NAME.in` allows."""
-    uv("pip", "compile", "--upgrade", "--no-header", "--no-annotate", "--python", sys.executable,
+    uv("pip", "compile", "--upgrade", "--no-header", "--no-annotate", "--python", interpreter(name),
        "--no-emit-package", "psycopg2",  # It has no wheel. List psycopg2-binary instead.
        "--output-file", PINNED / f"{name}.txt", PINNED / f"{name}.in")
 

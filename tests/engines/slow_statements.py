@@ -2,9 +2,12 @@
 
 import contextlib
 import itertools
+import pickle
 import threading
 import time
+from unittest import mock
 
+from engines import spark_udfs
 from harness.table_writer import TableWriter
 
 # The engine's rows have lower ids, so its statements conflict with no append of the stream.
@@ -56,7 +59,9 @@ class SparkTable(SlowTable):
 
     @staticmethod
     def prepare(spark):
-        spark.session.udf.register("at_time", lambda key, end: time.sleep(max(end - time.time(), 0)) or key, "long")
+        # The cloudpickle in PySpark 3.5 cannot serialize any function on Python 3.14.
+        with mock.patch("pyspark.serializers.cloudpickle", pickle):
+            spark.session.udf.register("at_time", spark_udfs.at_time, "long")
 
     @contextlib.contextmanager
     def slow_source(self, key, seconds):
