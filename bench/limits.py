@@ -80,12 +80,14 @@ class Bench:
         self.tables = 0
 
     def target(self, node: Any) -> instructions.Server:
-        return instructions.Server(node.address, access=str(self.flooder.access_key), secret=str(self.flooder.secret_key))
+        return instructions.Server(node.address, access=str(self.flooder.access_key),
+                                   secret=str(self.flooder.secret_key))
 
     def commit(self) -> tuple[list[float], list[Any]]:
         """The milliseconds of commits, and the flood's rate as `firn top` has it in each five seconds."""
         self.tables += 1
-        table, times, rates = f"t{self.tables}", [], []
+        table, rates = f"t{self.tables}", []
+        times: list[float] = []
         self.catalog.create_table(table)
         for _ in range(self.seconds // 5):
             end = time.monotonic() + 5

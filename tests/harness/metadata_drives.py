@@ -1,4 +1,4 @@
-"""Finds a node's metadata by reading its drives (docs/internals/formats), and replaces a working drive as the guide does."""
+"""Finds a node's metadata on its drives (docs/internals/formats), and replaces a working drive as the guide does."""
 
 import shutil
 import struct

@@ -1,4 +1,4 @@
-"""Counts the rows of a store's metadata by kind, from a backup. docs/internals/formats/metadata-keys.md has the format."""
+"""Counts the rows of a store's metadata by kind, from a backup. See docs/internals/formats/metadata-keys.md."""
 
 import collections
 import struct

@@ -1,4 +1,4 @@
-"""A client of the site protocol (docs/internals/formats/site-protocol.md) that calls with the key of a test's own site."""
+"""A client of the site protocol (docs/internals/formats/site-protocol.md) that uses the key of a test's own site."""
 
 import base64
 import collections

@@ -305,7 +305,8 @@ def test_internal_headers_of_a_client_change_nothing(wire, bucket):
 def test_the_security_page_names_existing_tests():
     sources = "".join(path.read_text() for pattern in ("test_*.py", "*_test.cpp")
                       for path in (REPOSITORY / "tests").rglob(pattern))
-    names = re.findall(r"`(test_\w+|[A-Z]\w+\.[A-Z]\w+)`", (REPOSITORY / "docs/internals/security-tests.md").read_text())
+    page = (REPOSITORY / "docs/internals/security-tests.md").read_text()
+    names = re.findall(r"`(test_\w+|[A-Z]\w+\.[A-Z]\w+)`", page)
     assert names and [name for name in names if name != "Suite.Test" and f"def {name}(" not in sources
                       and f"({name.replace('.', ', ')})" not in sources] == []
 

@@ -1,4 +1,4 @@
-"""Every struct that the programs encode is in the files of tests/unit/formats (docs/internals/formats/compatibility.md).
+"""Every struct that the programs encode is listed in tests/unit/formats (docs/internals/formats/compatibility.md).
 
 All encoders and decoders of wire.h and call_codec.h visit a struct with `each_member`. The debug information of a
 program names every instance of that template, also those that were inlined.

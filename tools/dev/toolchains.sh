@@ -42,7 +42,7 @@ conda_install() {
   if [ ! -d "$library" ]; then
     ensure_debian_packages rattler && rm -rf "$library.new" &&
       /usr/bin/python3 -m pip install --quiet --disable-pip-version-check --retries 5 --only-binary :all: \
-        --target "$library.new" "$rattler_requirement" && mv "$library.new" "$library" || return 1
+        --root-user-action ignore --target "$library.new" "$rattler_requirement" && mv "$library.new" "$library" || return 1
   fi
   PYTHONPATH=$library /usr/bin/python3 -B tools/dev/conda_install.py "$1" "$2"
 }
