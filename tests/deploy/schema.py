@@ -5,7 +5,7 @@ import re
 
 from kubernetes import client
 
-SCALARS = {"str": str, "int": int, "bool": bool, "float": (int, float)}
+SCALARS = {"str": str, "bytes": str, "int": int, "bool": bool, "float": (int, float)}
 
 
 def faults(value, kind, at):
@@ -14,11 +14,11 @@ def faults(value, kind, at):
         return [] if right else [f"{at}: {value!r} is no {kind}"]
     if kind == "object":
         return []  # Numbers and words alike, as in a quantity or a port.
-    if inner := re.fullmatch(r"list\[(.*)\]", kind):
+    if inner := re.fullmatch(r"List\[(.*)\]", kind):
         if not isinstance(value, list):
             return [f"{at}: no list"]
         return [fault for i, each in enumerate(value) for fault in faults(each, inner[1], f"{at}[{i}]")]
-    if inner := re.fullmatch(r"dict\(str, (.*)\)", kind):
+    if inner := re.fullmatch(r"Dict\[str, (.*)\]", kind):
         return [fault for key, each in value.items() for fault in faults(each, inner[1], f"{at}.{key}")]
     if not isinstance(value, dict):
         return [f"{at}: no object"]
@@ -31,13 +31,8 @@ def object_faults(value, model, at):
     for key, each in value.items():
         if key in fields:
             found += faults(each, fields[key], f"{at}.{key}")
-    try:  # Its setters know what must be there and which words are allowed.
-        configuration = client.Configuration()
-        configuration.client_side_validation = True
-        model(**{name: value.get(wire) for name, wire in model.attribute_map.items()},
-              local_vars_configuration=configuration)
-    except ValueError as failure:
-        found.append(f"{at}: {failure}")
+    required = [field.serialization_alias or name for name, field in model.model_fields.items() if field.is_required()]
+    found += [f"{at}.{key}: the required field is missing" for key in required if key not in value]
     return found
 
 
