@@ -1,5 +1,5 @@
 # Arrow C++ for firn-table-worker, from the pyarrow wheel: Arrow::arrow and Arrow::parquet.
-# libparquet contains its own OpenSSL, so no program may link it together with the system's (docs/internals/decisions/0041).
+# libparquet contains its own OpenSSL, so no program may link it together with the system's (decision 0041).
 
 set(FIRN_ARROW_VERSION 27.0.0)
 set(arrow_soversion 2700)

@@ -7,7 +7,7 @@ import sys
 from harness.server import REPOSITORY
 
 TESTS = REPOSITORY / "tests"
-PAGE = REPOSITORY / "docs" / "faults.md"
+PAGE = REPOSITORY / "docs" / "internals" / "faults.md"
 
 
 def names_of_tests():
