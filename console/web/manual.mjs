@@ -1,4 +1,5 @@
-// An esbuild plugin that provides the module "manual:contents": the pages and images of docs/.
+// An esbuild plugin that provides the module "manual:contents": the pages and images of docs/,
+// without those for contributors in docs/internals/.
 import { lexer } from "marked";
 import fs from "node:fs";
 import path from "node:path";
@@ -21,7 +22,7 @@ function pageEntry(directory, name) {
 }
 
 function contentsModule(directory) {
-  const files = filesBelow(directory);
+  const files = filesBelow(directory).filter((name) => !name.startsWith("internals/"));
   const pages = files.filter((name) => name.endsWith(".md"));
   const images = files.filter((name) => /\.(png|svg)$/.test(name));
   const imageEntry = (name, index) => `[${JSON.stringify(name)}, new URL(image${index}, import.meta.url).pathname]`;

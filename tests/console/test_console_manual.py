@@ -52,10 +52,10 @@ def test_help_opens_the_manual_at_its_section_for_any_user(console_server, open_
     press(page, page.get_by_role("navigation", name="Main").get_by_role("link", name="Manual"))
     expect(title(page)).to_have_text("Manual")
     check_page(page, "manual")
-    press(page, "link", "Formats")
-    expect(rows_of(page, "Pages")).to_have_count(len(list((DOCS / "formats").rglob("*.md"))))
+    visit(page, "/manual/guides")
+    expect(rows_of(page, "Pages")).to_have_count(len(list((DOCS / "guides").rglob("*.md"))))
     check_page(page, "manual-folder")
-    page.go_back()
+    visit(page, "/manual")
     type_into(page, "Search titles and headings", "CLEANUP.md trash")
     press(page, rows_of(page, "Pages").get_by_role("link"))
     expect(page).to_have_url(re.compile("/manual/tables/cleanup$"))
@@ -63,9 +63,20 @@ def test_help_opens_the_manual_at_its_section_for_any_user(console_server, open_
     expect(page.get_by_text("The manual has no such page.")).to_be_visible()
 
 
+def test_the_internals_are_left_out_and_their_links_say_where_they_are(console_server, open_console):
+    page = open_console(console_server, "/manual")
+    expect(page.get_by_role("article")).to_contain_text("Internals (docs/internals/README.md in the source)")
+    expect(page.locator("a[href*='internals']")).to_have_count(0)
+    type_into(page, "Search titles and headings", "internals/")
+    expect(page.get_by_text("No title or heading matches.")).to_be_visible()
+    for name in ("internals/architecture", "architecture", "formats/drive"):  # Release 0.4.0 had the last two.
+        visit(page, f"/manual/{name}")
+        expect(page.get_by_text("are in docs/internals of Firn's source")).to_be_visible()
+
+
 def test_each_page_for_users_is_shown_with_its_sections_and_examples(console_server, open_console):
     page = open_console(console_server, "/manual")
-    names = [str(path.relative_to(DOCS)) for folder in ("", "guides", "tables", "operations")
+    names = [str(path.relative_to(DOCS)) for folder in ("", "guides", "tables", "operations", "pipelines")
              for path in (DOCS / folder).glob("*.md")]
     assert len(names) > 30
     for name in names:

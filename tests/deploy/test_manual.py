@@ -11,6 +11,7 @@ from deploy.test_addresses import own_network  # noqa: F401
 from harness.manual import DOCS, FENCE, INDEX, PAGES, Terminal, blocks_of, set_up_block
 from harness.server import REPOSITORY
 
+INTERNALS = DOCS / "internals"
 SET_UP_LINK = "README.md#set-up-your-shell"
 AWS_COMMAND = re.compile(r"(?:^|[\s(])aws +(?!--endpoint-url)([a-z][\w-]*) ", re.M)
 # For each service of `aws` that the manual uses: a command, and a text that only Firn's response has.
@@ -57,13 +58,30 @@ def examples_without_endpoint(markdown):
     return faults + [f"aws {service}: link to {SET_UP_LINK} first" for service in sorted(aws_services(before_set_up))]
 
 
-def test_the_index_lists_every_page():
-    listed = {target for target, _ in links_of(INDEX)} | {INDEX}
-    assert [str(page) for page in DOCS.rglob("*.md") if page not in listed and page.parent not in listed] == []
+def unlisted(index, pages):
+    listed = {target for target, _ in links_of(index)} | {index}
+    return [str(page) for page in pages if page not in listed and page.parent not in listed]
+
+
+def test_the_index_lists_every_page_for_users_and_links_to_the_internals_once():
+    assert unlisted(INDEX, [page for page in DOCS.rglob("*.md") if INTERNALS not in page.parents]) == []
+    assert [target for target, _ in links_of(INDEX) if target.is_relative_to(INTERNALS)] == [INTERNALS / "README.md"]
+
+
+def test_the_index_of_the_internals_lists_every_page():
+    assert unlisted(INTERNALS / "README.md", INTERNALS.rglob("*.md")) == []
+
+
+def test_the_addresses_that_releases_have_given_out_still_exist():
+    lines = pathlib.Path(__file__).with_name("released_addresses.txt").read_text().splitlines()
+    addresses = [line.partition("#") for line in lines if not line.startswith("#")]
+    assert len(addresses) > 100
+    assert [(name, fragment) for name, _, fragment in addresses
+            if not (DOCS / name).exists() or (fragment and fragment not in anchors_of(DOCS / name))] == []
 
 
 def test_the_index_of_decisions_lists_every_record_once_with_its_status():
-    folder = DOCS / "decisions"
+    folder = INTERNALS / "decisions"
     row = r"^\| \[(\d{4})\]\((\1-\S+)\) \| .+ \| (?:in force|(?:amended|superseded) by \d{4}(?:, \d{4})*) \|$"
     listed = [name for _, name in re.findall(row, (folder / "README.md").read_text(), re.M)]
     assert sorted(listed) == sorted(page.name for page in folder.glob("*.md") if page.name != "README.md")

@@ -10,8 +10,6 @@ import { isFolder, Markdown } from "./Markdown";
 
 const INDEX = "README.md";
 const CRUMBS = [{ label: "Manual", href: "/manual" }];
-/** These pages are for developers, and are listed last. */
-const INTERNAL = /^(decisions|formats)\//;
 
 function Body({ path }: { path: string }) {
   const query = useQuery({
@@ -40,8 +38,7 @@ function Matches({ search = "", folder = "" }: { search?: string; folder?: strin
     .filter(({ path, title, headings }) => {
       const text = [path, title, ...headings].join(" ").toLowerCase();
       return path.startsWith(folder) && words.every((word) => text.includes(word));
-    })
-    .sort((a, b) => Number(INTERNAL.test(a.path)) - Number(INTERNAL.test(b.path)));
+    });
   const sections = (headings: string[]) =>
     headings.filter((heading) => words.some((word) => heading.toLowerCase().includes(word))).join(" · ");
   return (
@@ -81,6 +78,15 @@ function Contents() {
   );
 }
 
+/** Up to release 0.4.0, the console also showed the pages for contributors, so a bookmark may name one. */
+function MissingPage() {
+  return (
+    <EmptyState title="The manual has no such page.">
+      The pages for contributors, such as formats and decisions, are in <code>docs/internals</code> of Firn's source.
+    </EmptyState>
+  );
+}
+
 export default function ManualApp() {
   const name = useLocation()[0].replace(/^\/manual\/?/, "");
   if (name === "") return <Contents />;
@@ -99,7 +105,7 @@ export default function ManualApp() {
   return (
     <>
       <PageHeader title={page?.title ?? "Page not found"} crumbs={CRUMBS} />
-      <Panel>{page ? <Body key={path} path={path} /> : <EmptyState title="The manual has no such page." />}</Panel>
+      <Panel>{page ? <Body key={path} path={path} /> : <MissingPage />}</Panel>
     </>
   );
 }

@@ -52,7 +52,12 @@ function RelativeLink({ href, children }: { href: string; children: ReactNode })
   if (pages.has(name)) return <TextLink href={manualHref(name) + hash}>{children}</TextLink>;
   const folder = name.replace(/\/$/, "");
   if (isFolder(folder)) return <TextLink href={`/manual/${folder}`}>{children}</TextLink>;
-  return <span title={`${file} in Firn's source tree`}>{children}</span>;
+  // The console does not have this file, so say where it is. cmake/InstallGenerated.cmake uses the same words.
+  return (
+    <>
+      {children} (<code>{file + hash}</code> in the source)
+    </>
+  );
 }
 
 function PageLink({ token: { href, raw, tokens } }: { token: Tokens.Link }) {
