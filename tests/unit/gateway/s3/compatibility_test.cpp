@@ -1,4 +1,4 @@
-// Checks that docs/s3-compatibility.md matches the operation table and the conformance lists.
+// Checks that the pages in docs/ match the operation table and the conformance lists.
 #include <gtest/gtest.h>
 
 #include <array>
@@ -17,6 +17,7 @@ namespace {
 
 const std::string kRepository = FIRN_REPOSITORY "/";
 const std::string kDocument = kRepository + "docs/s3-compatibility.md";
+const std::string kFailuresPage = kRepository + "docs/internals/s3-tests.md";
 
 std::string read_file(const std::string& path) {
   std::ifstream in(path);
@@ -125,7 +126,7 @@ TEST(MinioFeatures, AreDocumentedAsTheTableHasThem) {
   check_part("variables", rendered_features(minio::Place::variable), page);
 }
 
-TEST(Conformance, IsDocumentedAsTheListsHaveIt) { check_part("conformance", rendered_conformance()); }
+TEST(Conformance, IsDocumentedAsTheListsHaveIt) { check_part("conformance", rendered_conformance(), kFailuresPage); }
 
 }  // namespace
 }  // namespace firn::gateway
