@@ -116,7 +116,6 @@ def test_stream_into_a_table(start_server, tmp_path):
         guide.run("Check that it worked", any_counts=True)
         assert Firn(server).json("table", "show", "lake/db.events")["files"]["data_files"] < 100
         assert count_rows(guide, "db.events") == 10_000
-        guide.run("Remove old rows")
         guide.run("Give slow readers more time")
         guide.run("Run a batch job beside the stream", count=1)
         assert "nightly" in guide.shell("firn table show lake/db.events")
