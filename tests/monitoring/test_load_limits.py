@@ -192,7 +192,8 @@ def test_top_names_keys_buckets_and_operations_and_sees_a_running_download(serve
             repeating(reader(assume_role(user), bucket), lambda: catalog.ok("GET", "namespaces"),
                       lambda: user.wire().get(f"/absent-{uuid.uuid4().hex}/k")):
         assert names_in(firn.json("top")) >= {
-            (user.name, user.access_key, bucket, "GetObject"), (user.name, user.access_key, bucket, "ListNamespaces"),
+            (user.name, user.access_key, bucket, "GetObject"),
+            (user.name, user.access_key, bucket, "IcebergListNamespaces"),
             (user.name, user.access_key, "", "GetObject"), (slow.name, slow.access_key, bucket, "GetObject")}
         head, *lines = firn.text("top", "--by", "user").splitlines()
     assert head.split()[:2] == ["USER", "REQUESTS/S"] and lines[-1].startswith("total")
