@@ -57,7 +57,8 @@ def arrow_schema(columns):
 
 def parquet_bytes(table, **options):
     sink = io.BytesIO()
-    pyarrow.parquet.write_table(table, sink, **({"compression": "zstd", "store_schema": False} | options))
+    defaults = {"compression": "zstd", "store_schema": False, "data_page_version": "1.0"}
+    pyarrow.parquet.write_table(table, sink, **(defaults | options))
     return sink.getvalue()
 
 
