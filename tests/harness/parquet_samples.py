@@ -45,7 +45,7 @@ COLUMNS: dict[str, tuple[pa.DataType, list[Any], list[str]]] = {
 
 def to_bytes(table: pa.Table, **options: Any) -> bytes:
     file = io.BytesIO()
-    pq.write_table(table, file, **options)
+    pq.write_table(table, file, **({"data_page_version": "1.0"} | options))
     return file.getvalue()
 
 
