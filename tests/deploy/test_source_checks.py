@@ -42,7 +42,7 @@ class Checkout:
         """The output of tidy.py, with a CMake list and compile commands for the present files."""
         paths = [path for path in self.root.rglob("*") if path.suffix in (".h", ".cpp")]
         commands = [{"directory": str(self.root / "build/tidy"), "file": str(path),
-                     "command": f"/usr/bin/clang++ -std=c++20 -I{self.root}/build/tidy -c {path}"}
+                     "command": f"/usr/bin/clang++ -std=c++23 -I{self.root}/build/tidy -c {path}"}
                     for path in paths if path.suffix == ".cpp"]
         self.write({"CMakeLists.txt": "\n".join(map(str, paths)),
                     "build/tidy/compile_commands.json": json.dumps(commands)})

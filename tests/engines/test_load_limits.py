@@ -14,7 +14,8 @@ def test_spark_finishes_under_a_limit(production, spark_sql):
     lake = user.name.replace("-", "_")
     ManualSettings(production.administrator, user.access_key, user.secret_key, warehouse, lake).connect_spark(spark_sql)
     spark_sql.query(f"create namespace {lake}.db")
-    spark_sql.query(f"create table {lake}.db.t (id bigint, text string) tblproperties ('read.split.target-size' = 262144)")
+    spark_sql.query(f"create table {lake}.db.t (id bigint, text string) "
+                    "tblproperties ('read.split.target-size' = 262144)")
     production.firn.text("limit", "set", "--user", user.name, "--requests", "10", "--bytes", "1MiB")
     production.firn.json("top")
 

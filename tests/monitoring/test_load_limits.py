@@ -1,4 +1,4 @@
-"""Limits on load, and `firn top`. The tests assert only that a limit is not exceeded: bench/limits.py measures rates."""
+"""Limits on load, and `firn top`. The tests assert only that no limit is exceeded: bench/limits.py has the rates."""
 
 import concurrent.futures
 import contextlib
@@ -66,7 +66,8 @@ def post_form(form):
 def test_all_credentials_of_a_user_share_its_limit(server, firn, bucket):
     user, neighbour = make_user(server, EVERYTHING), make_user(server, EVERYTHING)
     Rest(server, bucket).create_namespace("db")
-    catalog, url = Rest(server, bucket, user), user.s3.generate_presigned_url("get_object", {"Bucket": bucket, "Key": "k"})
+    catalog = Rest(server, bucket, user)
+    url = user.s3.generate_presigned_url("get_object", {"Bucket": bucket, "Key": "k"})
     form = user.s3.generate_presigned_post(bucket, "posted")
     calls = [reader(user, bucket), reader(assume_role(user), bucket),
              reader(assume_role(user, make_role(server, EVERYTHING)), bucket), lambda: catalog.ok("GET", "namespaces"),
@@ -154,11 +155,13 @@ def test_limits_are_changed_one_rate_at_a_time_and_survive_a_restart(make_server
     firn.text("limit", "set", "lake", "--requests", "0")
     assert "16 KiB" in firn.refused("limit", "set", "lake", "--bytes", "100")
     assert "nobody" in firn.refused("limit", "set", "--user", "nobody", "--requests", "1")
-    for words in (["lake"], ["--requests", "1"], ["lake", "--user", "etl", "--requests", "1"], ["lake", "--requests", "1.5"]):
+    for words in (["lake"], ["--requests", "1"], ["lake", "--user", "etl", "--requests", "1"],
+                  ["lake", "--requests", "1.5"]):
         firn.refused("limit", "set", *words, code=2)
     server.restart()
     assert [(row["kind"], row["name"], row["requests_per_second"], row["bytes_per_second"])
-            for row in firn.json("limit", "list")["limits"]] == [("bucket", "lake", 0, 1 << 20), ("user", "etl", 7, 1 << 20)]
+            for row in firn.json("limit", "list")["limits"]] == [
+        ("bucket", "lake", 0, 1 << 20), ("user", "etl", 7, 1 << 20)]
 
 
 @contextlib.contextmanager
@@ -219,7 +222,8 @@ def test_the_nodes_of_a_cluster_share_a_limit_and_report_together(make_cluster):
     first.client().put_object(Bucket=first.add_bucket("lake"), Key="k", Body=b"v")
     firn.text("limit", "set", "--user", user.name, "--requests", "20")
     ends = []
-    calls = [lambda read=reader(user.at(node), "lake"): (read(), ends.append(time.monotonic())) for node in cluster.nodes]  # noqa: B008
+    readers = [reader(user.at(node), "lake") for node in cluster.nodes]
+    calls = [lambda read=read: (read(), ends.append(time.monotonic())) for read in readers]
     with repeating(*calls * 2):
         time.sleep(4)
         start = time.monotonic()

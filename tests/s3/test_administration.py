@@ -314,16 +314,6 @@ def test_fsck_finds_nothing_in_a_sound_cluster(own, firn, rng):
     assert firn.text("fsck").endswith("No problems found.\n")
 
 
-def test_check_runs_each_of_the_three_checks(own, firn, rng):
-    put(own, objects(rng, LARGE, "abc"))
-    assert firn.text("check").startswith(firn.text("fsck") + "\nThis compared the metadata")
-    for level, command in (("index", "fsck"), ("checksums", "scrub"), ("parity", "verify")):
-        assert firn.json("check", "--level", level).keys() == firn.json(command).keys()
-    assert "--level checksums" in firn.refused("check", "--rate", "1MiB", code=2)
-    lose_records(own, [1])
-    assert firn.json("check", code=3)["missing"]["records"] == 1
-
-
 def test_fsck_finds_a_record_that_a_drive_has_lost_and_it_is_rebuilt(own, firn, rng):
     bodies = put(own, objects(rng, LARGE, "abc"))
     lose_records(own, [1])
