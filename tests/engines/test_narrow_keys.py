@@ -12,9 +12,10 @@ import pytest
 from engines import programs
 from engines.embedded_engines import ClickHouse, DuckDb
 from engines.manual_settings import ManualSettings
+from harness import proxies
 from harness.catalog import pyiceberg_catalog
 from harness.identities import deny, make_user
-from harness.own_network import own_network  # noqa: F401
+from harness.own_network import loopback_only
 from harness.production import TRUST_VARIABLES
 from harness.table_rights import catalog_arn
 
@@ -278,6 +279,13 @@ def test_spark_uses_metadata_tables_and_a_branch_with_a_grant_for_one_table(conn
     assert spark.rows("select city, degrees from {lake}_changes") == CITIES
     for other in ("db.eu.offices", "hr.salaries.snapshots"):
         assert re.search(FORBIDDEN, error := spark.error(f"select * from {{lake}}.{other}")), error
+
+
+@pytest.fixture
+def own_network():
+    proxies.install("haproxy")  # While its download is still possible.
+    with loopback_only():
+        yield
 
 
 @pytest.mark.usefixtures("own_network")  # Polars turns to AWS's address if the settings do not reach it.
