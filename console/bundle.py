@@ -107,4 +107,4 @@ if __name__ == "__main__":
     try:
         main()
     except (OSError, subprocess.CalledProcessError) as failure:
-        sys.exit(f"cannot build the console, which needs Node 18 or later and npm: {failure}")
+        sys.exit(f"cannot build the console, which needs Node.js 26 or later and npm: {failure}")

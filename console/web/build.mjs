@@ -2,11 +2,10 @@
 import { build } from "esbuild";
 import fs from "node:fs";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
 
 import { manual } from "./manual.mjs";
 
-const root = path.dirname(fileURLToPath(import.meta.url));
+const root = import.meta.dirname;
 
 function commonOptions(outDir) {
   return {

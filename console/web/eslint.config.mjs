@@ -1,13 +1,14 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import reactHooks from "eslint-plugin-react-hooks";
 import typescript from "typescript-eslint";
 
 const asText = "Users' text must stay text: render it with React, not as HTML.";
 
-export default typescript.config({
+export default defineConfig({
   files: ["src/**/*.{ts,tsx}"],
   extends: [js.configs.recommended, typescript.configs.recommendedTypeChecked],
-  languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: new URL(".", import.meta.url).pathname } },
+  languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
   plugins: { "react-hooks": reactHooks },
   rules: {
     "react-hooks/rules-of-hooks": "error",

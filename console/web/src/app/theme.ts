@@ -1,4 +1,4 @@
-import { createTheme, type CSSVariablesResolver } from "@mantine/core";
+import { createTheme, type CSSVariablesResolver, v8CssVariablesResolver } from "@mantine/core";
 
 export const theme = createTheme({
   primaryColor: "blue",
@@ -9,6 +9,7 @@ export const theme = createTheme({
   fontFamily: '-apple-system, "Segoe UI", Roboto, "Noto Sans", "Liberation Sans", Arial, sans-serif',
   fontFamilyMonospace: 'ui-monospace, SFMono-Regular, Menlo, Consolas, "Liberation Mono", monospace',
   fontSizes: { xs: "0.75rem", sm: "0.875rem", md: "0.875rem", lg: "1.0625rem", xl: "1.25rem" },
+  fontWeights: { medium: "500" },
   radius: { sm: "6px", md: "8px" },
   headings: {
     fontWeight: "600",
@@ -60,9 +61,11 @@ function readableColors(scheme: "light" | "dark"): Record<string, string> {
   );
 }
 
-export const cssVariables: CSSVariablesResolver = () => ({
+// The shades above are chosen for the translucent tints of `v8CssVariablesResolver`.
+export const cssVariables: CSSVariablesResolver = (merged) => ({
   variables: {},
   light: {
+    ...v8CssVariablesResolver(merged).light,
     ...readableColors("light"),
     // Translucent tints look muddy on the grey page.
     "--mantine-color-blue-light": "#e1effb",
@@ -85,6 +88,7 @@ export const cssVariables: CSSVariablesResolver = () => ({
     "--firn-neutral": "#868e96",
   },
   dark: {
+    ...v8CssVariablesResolver(merged).dark,
     ...readableColors("dark"),
     "--mantine-color-dimmed": "#a0abb8",
     "--mantine-color-placeholder": "#909ba9",

@@ -116,12 +116,7 @@ function Table({ token: { header, rows } }: { token: Tokens.Table }) {
 }
 
 function List({ token: { ordered, start, items } }: { token: Tokens.List }) {
-  const children = items.map((item, index) => (
-    <li key={index}>
-      {item.task && (item.checked ? "☑ " : "☐ ")}
-      {render(item.tokens)}
-    </li>
-  ));
+  const children = items.map((item, index) => <li key={index}>{render(item.tokens)}</li>);
   return ordered ? <ol start={start || 1}>{children}</ol> : <ul>{children}</ul>;
 }
 
@@ -153,6 +148,10 @@ function renderToken(token: MarkedToken): ReactNode {
       return token.text;
     case "text":
       return token.tokens ? render(token.tokens) : token.text.replace(/&\w+;/g, (name) => ENTITIES[name] ?? name);
+    case "checkbox":
+      return token.checked ? "☑ " : "☐ ";
+    case "def":
+      return null;
     case "hr":
       return <hr />;
     case "br":

@@ -26,8 +26,9 @@ async function inspect(object: ObjectRef, signal: AbortSignal): Promise<Source> 
     return { ...object, head: (await withRetries(signal, () => s3({ ...object, method: "HEAD" }))).headers };
   } catch (error) {
     // The response to HEAD has no message.
-    if (hasStatus(error, 400)) throw new Error("The object is encrypted with a customer key (SSE-C).");
-    if (hasStatus(error, 403)) throw new Error("Access denied. This needs the right s3:GetObject.");
+    if (hasStatus(error, 400))
+      throw new Error("The object is encrypted with a customer key (SSE-C).", { cause: error });
+    if (hasStatus(error, 403)) throw new Error("Access denied. This needs the right s3:GetObject.", { cause: error });
     throw hasStatus(error, 404) ? new Error("The object no longer exists.") : error;
   }
 }
@@ -89,7 +90,7 @@ async function copyInspected(source: Source, write: Write): Promise<Written> {
     if (!hasStatus(error, 412)) throw error;
     // The conditions on the source and on the destination fail with the same status.
     const now = await inspect({ bucket: source.bucket, key: source.key }, write.signal);
-    if (etagOf(now) !== etagOf(source)) throw new Error("The object changed while it was copied.");
+    if (etagOf(now) !== etagOf(source)) throw new Error("The object changed while it was copied.", { cause: error });
     if (write.replace) throw error;
     return "exists";
   }
@@ -123,7 +124,7 @@ export async function moveObject(object: ObjectRef, write: Write): Promise<Writt
   } catch (error) {
     if (hasStatus(error, 404)) return "done";
     const reason = hasStatus(error, 412) ? "It changed meanwhile." : describeFailure(error, "s3:DeleteObject");
-    throw new Error(`Copied, but the source was not deleted. ${reason}`);
+    throw new Error(`Copied, but the source was not deleted. ${reason}`, { cause: error });
   }
   return "done";
 }

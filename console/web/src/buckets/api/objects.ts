@@ -72,7 +72,8 @@ export async function readRange(
   try {
     return await readAtMost(await s3({ ...requestFor(object), headers, signal }), range.end - range.start);
   } catch (error) {
-    if (error instanceof ApiError && error.status === 412) throw new Error("The object has changed. Reload the page.");
+    if (error instanceof ApiError && error.status === 412)
+      throw new Error("The object has changed. Reload the page.", { cause: error });
     throw error;
   }
 }

@@ -40,7 +40,7 @@ export async function writePolicy(bucket: string, text: string): Promise<void> {
     await s3({ method: isEmpty ? "DELETE" : "PUT", bucket, query: QUERY, body: isEmpty ? undefined : text });
   } catch (error) {
     if (!isEmpty || !hasStatus(error, 403)) throw error;
-    throw new Error("Access denied. Removing the policy needs the right s3:DeleteBucketPolicy.");
+    throw new Error("Access denied. Removing the policy needs the right s3:DeleteBucketPolicy.", { cause: error });
   }
 }
 

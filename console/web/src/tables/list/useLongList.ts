@@ -24,10 +24,11 @@ export function useLongList<Row, Cursor>(
   enabled = true,
 ): LongList<Row> {
   const [limit, setLimit] = useState({ rows: ROWS_PER_ROUND, pages: PAGES_PER_ROUND });
+  const firstPage: { cursor?: Cursor } = {};
   const { data, error, refetch, hasNextPage, isFetching, fetchNextPage } = useInfiniteQuery({
     queryKey: ["table-list", ...key],
     queryFn: ({ pageParam, signal }) => loadPage(pageParam.cursor, signal),
-    initialPageParam: {} as { cursor?: Cursor },
+    initialPageParam: firstPage,
     getNextPageParam: ({ next }) => (next === undefined ? undefined : { cursor: next }),
     enabled,
     // A repeat would clear an error, and with it the list from another source. It also loads every page again.
