@@ -1,8 +1,5 @@
 """AWS SDK for JavaScript v3, installed by npm."""
 
-import re
-import subprocess
-
 from compat import npm_projects
 from harness.programs import find_program, run
 
@@ -43,9 +40,7 @@ console.log('all passed');
 def test_the_sdk_for_javascript(server, bucket, tmp_path):
     node = find_program("node")
     assert node, "node is not installed: ./dev test installs it"
-    major = int(re.match(r"v(\d+)", subprocess.run([node, "--version"], capture_output=True, text=True).stdout)[1])
-    # Debian 12 has Node.js 18, which the newer SDK does not support.
-    npm_projects.install("aws-sdk-node20" if major >= 20 else "aws-sdk-node18", tmp_path)
+    npm_projects.install("aws-sdk", tmp_path)
     (tmp_path / "program.mjs").write_text(PROGRAM)
     # The production profile's key may not create a bucket.
     target = f"{bucket}-new" if server is server.administrator else bucket
