@@ -1,3 +1,3 @@
 module firn/bench/load
 
-go 1.19
+go 1.27

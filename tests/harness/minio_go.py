@@ -5,34 +5,18 @@ A test module gets the fixture with `run_go = minio_go.run_go`.
 """
 
 import json
-import re
-import shutil
 import subprocess
 
 import pytest
 
-from harness import conda
 from harness.client_comparison import Case, fill, run_driver
 from harness.server import REPOSITORY
-
-# minio-go needs it. Debian 12 has Go 1.19.
-GO_MINOR = 26
-
-
-def find_go():
-    if go := shutil.which("go"):
-        version = subprocess.run([go, "version"], capture_output=True, text=True, check=True).stdout
-        if int(re.search(r"go1\.(\d+)", version)[1]) >= GO_MINOR:
-            return go
-    installed = conda.find_program(f"go1_{GO_MINOR}", [f"go-nocgo=1.{GO_MINOR}"])
-    assert installed, f"install Go 1.{GO_MINOR} or micromamba"
-    return installed.with_name("go")
 
 
 @pytest.fixture(scope="module")
 def run_go(stores):
     program = REPOSITORY / "build" / "minio-go" / "driver"
-    subprocess.run([find_go(), "build", "-mod=readonly", "-buildvcs=false", "-o", program, "."],
+    subprocess.run(["go", "build", "-mod=readonly", "-buildvcs=false", "-o", program, "."],
                    cwd=REPOSITORY / "tests" / "compat" / "minio_go", check=True)
 
     def run(store, case):

@@ -10,7 +10,6 @@ import threading
 from typing import Any
 
 from harness.events import eventually
-from harness.minio_go import find_go
 from harness.server import REPOSITORY, free_port
 
 Span = dict[str, Any]
@@ -72,7 +71,7 @@ class Collector:
 
     def __init__(self, folder: pathlib.Path, receiver: SpanReceiver) -> None:
         program, port = REPOSITORY / "build" / "otel-collector" / "collector", free_port()
-        subprocess.run([find_go(), "build", "-mod=readonly", "-buildvcs=false", "-o", program, "."],
+        subprocess.run(["go", "build", "-mod=readonly", "-buildvcs=false", "-o", program, "."],
                        cwd=REPOSITORY / "tests" / "engines" / "otel_collector", check=True)
         settings = {
             "receivers": {"otlp": {"protocols": {"http": {"endpoint": f"127.0.0.1:{port}"}}}},
