@@ -1,5 +1,5 @@
 // Reads a table's files through S3, with the user's own rights.
-import { useQuery } from "@tanstack/react-query";
+import { keepPreviousData, useQuery } from "@tanstack/react-query";
 
 import { headObject, type ObjectRef, readRange } from "../../buckets/api/objects";
 import { type ReadFile, runWorker } from "../../parquet/worker";
@@ -50,12 +50,13 @@ export function useFirstRows({ metadata, metadata_location: location }: LoadedTa
 }
 
 /** Whether S3 denies the user the table's metadata file, which stands for all of its files. */
-export function useFilesDenied(table: string, loaded: LoadedTable | undefined): boolean {
+export function useFilesDenied(loaded: LoadedTable | undefined): boolean {
   const location = loaded?.metadata_location ?? "";
   const probe = useQuery({
-    queryKey: ["table-files-denied", table],
+    queryKey: ["table-files-denied", location],
     queryFn: ({ signal }) => withObject(location, (object) => headObject(object, signal)).then(() => false, isDenied),
     enabled: location !== "",
+    placeholderData: keepPreviousData,
   });
   return probe.data ?? false;
 }

@@ -15,7 +15,7 @@ import {
   UserText,
 } from "../../shared";
 import { healthOf } from "../data/jobs";
-import { crumbsOf, need, qualifiedName, tableHref, type TableName } from "../data/names";
+import { crumbsOf, need, tableHref, type TableName } from "../data/names";
 import { STATUS_RIGHT, useTableHistory, useTableMetadata, useTableStatus } from "../data/queries";
 import { useJobRequests } from "../data/requests";
 import type { LoadedTable, TableStatus } from "../data/types";
@@ -77,7 +77,7 @@ function Content({ tab, isOffered, loaded, ...props }: ContentProps) {
 /** The tabs in which the user may read something. Another tab still opens by its address, and names the right. */
 function useOfferedTabs(table: TableName, status: TabProps["status"], loaded: ContentProps["loaded"]): string[] {
   const history = useTableHistory(table, isDenied(status.error));
-  const filesDenied = useFilesDenied(qualifiedName(table), loaded.data);
+  const filesDenied = useFilesDenied(loaded.data);
   const may = useAllowed({ review: need(REVIEW_RIGHT, table) });
   return [...TABS.keys()].filter((tab) => {
     if (tab === "access") return may.review && status.isSuccess && !!loaded.data?.built_in;
