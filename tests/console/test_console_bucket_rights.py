@@ -3,7 +3,7 @@
 from playwright.sync_api import expect
 
 from harness.console import check_page, press, settle
-from harness.console_buckets import button, listed_names, make_bucket, panel, table, visit
+from harness.console_buckets import button, dialog, listed_names, make_bucket, panel, table, visit
 from harness.identities import allow, deny, make_user, unique
 from harness.teams import grant
 
@@ -63,7 +63,14 @@ def test_a_right_to_some_names_offers_to_create_a_bucket_and_to_copy_into_it(con
                                       allow(["s3:GetObject", "s3:ListBucket"], f"arn:aws:s3:::{bucket}*")])
     user.s3.create_bucket(Bucket=unique("own"))
     page = open_console(console_server, "/buckets", user)
-    expect(button(page, "Create bucket")).to_be_visible()
+    button(page, "Create bucket").click()
+    name, create = dialog(page).get_by_label("Name", exact=True), button(dialog(page), "Create")
+    name.fill("other")
+    expect(dialog(page)).to_contain_text("only certain bucket names")
+    expect(create).to_be_disabled()
+    name.fill(own := unique("own"))
+    create.click()
+    expect(page.locator("h1")).to_have_text(own)
     visit(page, f"/buckets/{bucket}")
     press(page, "checkbox", "Select a", key="Space")
     expect(page.get_by_role("group", name="Selection").get_by_role("button")).to_have_text(["Download as ZIP", "Copy"])

@@ -2,16 +2,17 @@ import { Checkbox, TextInput } from "@mantine/core";
 import { useInputState } from "@mantine/hooks";
 import { useQueryClient } from "@tanstack/react-query";
 
-import { admin, FormDialog, isDenied, navigate, notify, s3 } from "../shared";
+import { admin, FormDialog, isDenied, navigate, notify, s3, useAllowed } from "../shared";
 import { describeFailure, hasStatus } from "./api/failures";
 import { refreshBucket } from "./api/queries";
 import { bucketHref } from "./links";
 import { writeVersioning } from "./settings/Versioning";
 
+const NAME_PATTERN = /^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/;
 const NAME_RULE = "3 to 63 lower-case letters, digits, dots and hyphens, with a letter or digit at each end.";
 
 async function createBucket(bucket: string, objectLock: boolean): Promise<void> {
-  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(bucket)) throw new Error(`A name has ${NAME_RULE}`);
+  if (!NAME_PATTERN.test(bucket)) throw new Error(`A name has ${NAME_RULE}`);
   if (bucket === "firn" || bucket === "minio") throw new Error(`The name ${bucket} is reserved.`);
   // Without the condition, creating a bucket that exists would succeed.
   const headers = { "If-None-Match": "*", ...(objectLock && { "x-amz-bucket-object-lock-enabled": "true" }) };
@@ -33,12 +34,42 @@ async function manageTables(bucket: string): Promise<boolean> {
   }
 }
 
+/** A policy may allow only some names. */
+function useIsBarred(bucket: string): boolean {
+  return (
+    useAllowed({ create: NAME_PATTERN.test(bucket) ? { action: "s3:CreateBucket", bucket } : [] }).create === false
+  );
+}
+
+function NameField({
+  name,
+  onChange,
+  isBarred,
+}: {
+  name: string;
+  onChange: (name: string) => void;
+  isBarred: boolean;
+}) {
+  return (
+    <TextInput
+      label="Name"
+      description={NAME_RULE}
+      error={isBarred && "Your policies allow only certain bucket names, and not this one."}
+      value={name}
+      onChange={(event) => onChange(event.currentTarget.value)}
+      autoComplete="off"
+      data-autofocus
+    />
+  );
+}
+
 export function CreateBucket({ onClose }: { onClose: () => void }) {
   const client = useQueryClient();
   const [name, setName] = useInputState("");
   const [versioning, setVersioning] = useInputState(false);
   const [objectLock, setObjectLock] = useInputState(false);
   const [managed, setManaged] = useInputState(true);
+  const isBarred = useIsBarred(name.trim());
 
   async function submit() {
     const bucket = name.trim();
@@ -61,15 +92,16 @@ export function CreateBucket({ onClose }: { onClose: () => void }) {
 
   const right = `s3:CreateBucket${objectLock ? ", s3:PutBucketVersioning, s3:PutBucketObjectLockConfiguration" : ""}`;
   return (
-    <FormDialog opened onClose={onClose} title="Create bucket" submitLabel="Create" onSubmit={submit} right={right}>
-      <TextInput
-        label="Name"
-        description={NAME_RULE}
-        value={name}
-        onChange={setName}
-        autoComplete="off"
-        data-autofocus
-      />
+    <FormDialog
+      opened
+      onClose={onClose}
+      title="Create bucket"
+      submitLabel="Create"
+      onSubmit={submit}
+      right={right}
+      disabled={isBarred}
+    >
+      <NameField name={name} onChange={setName} isBarred={isBarred} />
       <Checkbox
         label="Versioning"
         description="Keeps the objects that are overwritten or deleted."
