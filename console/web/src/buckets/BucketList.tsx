@@ -43,7 +43,7 @@ function BucketName({ bucket }: { bucket: string }) {
   );
 }
 
-function columnsOf(usages: Usage[] | undefined): Column<BucketEntry>[] {
+function columnsOf(buckets: BucketEntry[], usages: Usage[] | undefined): Column<BucketEntry>[] {
   const byName = new Map(usages?.map((usage) => [usage.bucket, usage]));
   const figure = (header: string, format: (usage: Usage) => string, wide = false): Column<BucketEntry> => ({
     header,
@@ -62,7 +62,7 @@ function columnsOf(usages: Usage[] | undefined): Column<BucketEntry>[] {
   ];
   return [
     { header: "Name", cell: ({ name }) => <BucketName bucket={name} /> },
-    ...(usages ? figures : []),
+    ...(buckets.some(({ name }) => byName.has(name)) ? figures : []),
     { header: "Created", cell: ({ createdMs }) => <Time ms={createdMs} />, align: "right", wide: true },
   ];
 }
@@ -90,7 +90,7 @@ function BucketTable({ buckets }: { buckets: BucketEntry[] }) {
         label="Buckets"
         rows={matches.slice(first, first + PAGE_ROWS)}
         rowKey={({ name }) => name}
-        columns={columnsOf(usage.data?.buckets)}
+        columns={columnsOf(buckets, usage.data?.buckets)}
         empty="No bucket matches the filter"
       />
       <Pager

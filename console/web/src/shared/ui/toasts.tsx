@@ -25,7 +25,7 @@ export function Toasts() {
   const [toasts, setToasts] = useState<Toast[]>([]);
   useEffect(() => {
     show = (toast) => {
-      setToasts((shown) => [...shown, toast].slice(-shownMax));
+      setToasts((shown) => [...shown.filter(({ text }) => text !== toast.text), toast].slice(-shownMax));
       setTimeout(() => setToasts((shown) => shown.filter((other) => other !== toast)), shownMs);
     };
     return () => (show = undefined);

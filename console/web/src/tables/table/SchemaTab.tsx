@@ -11,7 +11,7 @@ import type { TabProps } from "./tab";
 function ColumnName({ column, isIdentifier }: { column: Column; isIdentifier: boolean }) {
   const parents = column.path.slice(0, -1);
   return (
-    <div className={classes.inline} style={{ paddingLeft: Math.min(parents.length, 8) * 18 }}>
+    <div className={classes.inline} style={{ paddingLeft: Math.min(parents.length, 8) * 18, minWidth: "14ch" }}>
       <span>
         {parents.length > 0 && <VisuallyHidden>{visibleText(parents.join("."))}.</VisuallyHidden>}
         <UserText text={column.name} mono />
