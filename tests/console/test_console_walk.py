@@ -86,6 +86,11 @@ def test_no_link_or_button_ends_in_a_denial_or_an_empty_page(site, open_console,
     for page in (f"/buckets/{NEIGHBOUR_BUCKET}", f"/buckets/{team.lake}", "/identity/users", "/tiers"):
         assert (page in walk.offered) == (kind == "root"), page
     assert (("submitted", "My keys: Create key") in walk.pressed) == (kind != "root")
+    assert (("buckets-bucket-prefix", ": Download as ZIP") in walk.pressed) == (kind != "namespace-administrator")
+    walk.open("/")
+    button(walk.page, "Theme: system").click()
+    button(walk.page, "Sign out").click()
+    expect(button(walk.page, "Sign in")).to_be_visible()
 
 
 def test_an_analyst_finds_a_table_makes_a_key_and_queries_it_from_duckdb(site, open_console):

@@ -14,12 +14,13 @@ DENIAL = re.compile(r".*(access ?denied|not authorized|status 403|needs? the rig
 MISSING = re.compile(r"Page not found|could not be shown|There is no such page")
 # Pages of one kind differ only in the names of buckets, objects, tables or users.
 VISITS_PER_KIND = 2
-CONTROLS = "button, [role=tab], summary"
+CONTROLS = "button, [role=tab], summary, [type=checkbox]"
 # The label leaves out the row that a control acts on, so that one press stands for all rows.
 # The row of the walker itself is marked: revoking its own grant would end the walk.
 DESCRIBE_CONTROLS = """(controls, user) => controls.map((control) => {
     const usable = control.checkVisibility() && !control.disabled && control.ariaDisabled !== "true";
-    const label = control.innerText.trim() || (control.ariaLabel ?? "").split(" ")[0];
+    const text = (control.labels?.[0] ?? control).innerText.trim();
+    const label = text || `[${control.ariaLabel?.match(/^Select all|\\S+/)}]`;
     const isInHeader = control.closest("main > *").querySelector("h1") !== null;
     const region = isInHeader ? "Header" : control.closest("section")?.querySelector("h2")?.innerText ?? "";
     const own = control.ariaLabel?.includes(user) ? " (own)" : "";
@@ -62,6 +63,7 @@ class Walk:
     def on_response(self, response):
         self.pending.discard(response.request)
         if response.status == 403:
+            print("  403:", response.request.method, response.url)
             self.denied.append(response)
 
     def wait(self):
@@ -150,6 +152,9 @@ class Walk:
             self.note(address, "the page is empty")
         for alert in main.get_by_role("alert").all_inner_texts():
             self.note(address, alert)
+        tabs = main.get_by_role("navigation", name="Parts of the table").get_by_role("link").all_inner_texts()
+        if tabs and "Rows" not in tabs:
+            self.note(address, "the tab Rows is missing")
         if self.kinds[kind] == 1:
             screenshots(self.page, f"walk-{self.name}-{kind}", schemes=["light"])
         return [] if kind == "manual" else self.links() + self.press_controls(self.address(), kind)
@@ -178,8 +183,9 @@ class Walk:
                 name = field.evaluate("(field) => field.labels[0]?.innerText ?? ''")
                 if typed := re.fullmatch(r"Type (.*) to confirm", name):
                     field.fill(typed.group(1))
-                elif field.get_attribute("required") is not None and not field.input_value():
+                elif (name == "Name" or field.get_attribute("required") is not None) and not field.input_value():
                     field.fill("walk")
+            self.wait()
             submit = self.dialog.locator("[type=submit]").last
             if submit.count() and submit.is_enabled():
                 submit.click()
