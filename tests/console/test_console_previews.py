@@ -102,7 +102,8 @@ def test_a_large_or_damaged_parquet_file_takes_bounded_work(console_server, open
     numbers = pa.array(range(count))
     lists = pa.ListArray.from_arrays(pa.array(range(count + 1), pa.int32()), numbers)
     large = to_bytes(pa.table({"n": numbers, "l": lists}), compression="none", use_dictionary=False)
-    small = to_bytes(pa.table({"bad": [1, 2], "good": [3, 4]}), compression="none", use_dictionary=False)
+    small = to_bytes(pa.table({"bad": [1, 2], "good": [3, 4]}), compression="none", use_dictionary=False,
+                     data_page_version="1.0")
     # The first page header begins with its type and its uncompressed size, which here becomes 2 GiB.
     assert small[4:7] == b"\x15\x00\x15"
     v2 = to_bytes(pa.table({"a": [1, 2]}), compression="none", use_dictionary=False, write_statistics=False,
