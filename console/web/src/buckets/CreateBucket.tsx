@@ -34,6 +34,10 @@ async function manageTables(bucket: string): Promise<boolean> {
   }
 }
 
+const failure = (missing: string, right: string) => (error: unknown) => {
+  throw new Error(`The bucket was created without ${missing}. ${describeFailure(error, right)}`);
+};
+
 /** A policy may allow only some names. */
 function useIsBarred(bucket: string): boolean {
   return (
@@ -74,9 +78,6 @@ export function CreateBucket({ onClose }: { onClose: () => void }) {
   async function submit() {
     const bucket = name.trim();
     await createBucket(bucket, objectLock);
-    const failure = (missing: string, right: string) => (error: unknown) => {
-      throw new Error(`The bucket was created without ${missing}. ${describeFailure(error, right)}`);
-    };
     try {
       if (versioning && !objectLock) {
         await writeVersioning(bucket, "Enabled").catch(failure("versioning", "s3:PutBucketVersioning"));
