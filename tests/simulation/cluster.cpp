@@ -392,7 +392,7 @@ std::string Cluster::find_uneven() const {
     return std::to_string(progress.sets_in_a_zone) + " sets are lost with a zone";
   }
   auto records = map_.drives;
-  std::erase_if(records, &metadata::DriveRecord::leaving);
+  std::erase_if(records, [](const auto& record) { return record.leaving; });
   const auto staying = server::placement_drives(records);
   const auto is_current = [this](const auto& set) {
     return !set.stopgap && server::shape_of(set) == server::shape_of(map_);

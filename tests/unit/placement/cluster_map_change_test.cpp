@@ -268,7 +268,7 @@ TEST(ClusterMapChange, FormsAFewSetsBeyondTheirBoundWhereNoneCanServe) {
     });
   };
   const auto stuck = *std::ranges::find_if(map.sets, is_between);
-  std::erase_if(map.sets, &metadata::SetRecord::stopgap);
+  std::erase_if(map.sets, [](const auto& set) { return set.stopgap; });
   for (std::size_t i = 0; i < sets_for(map.drives.size()); ++i) {
     map.sets.push_back(stuck);
     map.sets.back().id = SetId{static_cast<std::uint32_t>(1'000 + i)};
