@@ -23,5 +23,7 @@ if(FIRN_CXX_RUNTIME)
   foreach(name libstdc++.so.6 libgcc_s.so.1)
     firn_find_runtime_library(library ${name})
     install(FILES ${library} DESTINATION ${worker_dir} RENAME ${name})
+    # A run path relative to GCC's folder would lead out of the installation.
+    install(CODE "file(RPATH_REMOVE FILE \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${worker_dir}/${name}\")")
   endforeach()
 endif()

@@ -111,7 +111,7 @@ def library_dependencies(root: pathlib.Path) -> str:
     write(root.parent / "debian/control", "Source: firn\n\nPackage: firn\nArchitecture: any\n")
     (root / "DEBIAN").mkdir()  # It resolves $ORIGIN only below this mark of a package.
     binaries = [path for path in files_in(root) if is_elf(path)]
-    found = output("dpkg-shlibdeps", "-O", "--warnings=0", *binaries, cwd=root.parent)
+    found = output("dpkg-shlibdeps", "-O", "--warnings=0", "-l/usr/lib/firn", *binaries, cwd=root.parent)
     return str(re.findall(r"^shlibs:Depends=(.+)$", found, re.MULTILINE)[0])
 
 

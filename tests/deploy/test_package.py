@@ -46,6 +46,8 @@ def test_cmake_installs_below_destdir_and_the_prefix(tmp_path, prefix):
     links = [page.parent / target for page in (top / "share/doc/firn").rglob("*.md")
              for target in re.findall(r"\]\((?!\w+:)([^)#\s]+)", page.read_text())]
     assert len(links) > 500 and [link for link in links if not link.exists()] == []
+    for library in top.glob("lib/firn/lib*"):
+        assert set(re.findall(r"PATH\).*\[(.*)\]", run("readelf", "--dynamic", library))) <= {"$ORIGIN"}, library
     worker = top / "lib/firn/firn-table-worker"
     assert run(worker, "--version").startswith("firn-table-worker ")
     assert f"=> {worker.parent}/libparquet.so" in run("ldd", worker)
