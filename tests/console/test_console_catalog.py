@@ -106,6 +106,18 @@ def test_namespaces_are_created_browsed_and_dropped(console_server, open_console
     expect(page.get_by_role("alert")).to_contain_text("does not exist")
 
 
+def test_a_drop_spares_a_table_that_has_taken_the_name(console_server, open_console, rest):
+    rest.create_table("t")
+    page = open_console(console_server, table_path(f"{rest.warehouse}/db.t"))
+    press(page, "button", "Drop table")
+    expect(dialog(page)).to_contain_text("This can be undone")
+    rest.ok("DELETE", catalog.table_path("t"))
+    rest.create_table("t")
+    button(dialog(page), "Drop").click()
+    expect(dialog(page).get_by_role("alert")).to_contain_text("Another table has this name now")
+    rest.ok("GET", catalog.table_path("t"))
+
+
 def test_a_view_shows_its_sql_and_versions_and_is_renamed_and_dropped(console_server, open_console, rest):
     rest.create_namespace("db", "old")
     create_view(rest, ODD)

@@ -54,6 +54,15 @@ def test_a_folder_with_odd_keys_is_renamed_copied_and_moved(console_server, open
     assert (objects_of(s3, bucket), objects_of(s3, other)) == (below("copies/new"), below("new") | {"older": b"6"})
 
 
+def test_the_trash_of_tables_is_not_renamed(console_server, open_console):
+    objects = {".firn-trash/uuid/time/file": b"1"}
+    s3, bucket = make_bucket(console_server, objects)
+    page = open_console(console_server, f"/buckets/{bucket}")
+    begin(page, "Rename", [".firn-trash/"], Name="old")
+    assert "must stay" in failures_after(page, "Rename")[".firn-trash/uuid/time/file"]
+    assert objects_of(s3, bucket) == objects
+
+
 def test_a_folder_cannot_overlap_its_destination(console_server, open_console):
     objects = {"a/a/a/x": b"1", "a/a/y": b"2"}
     s3, bucket = make_bucket(console_server, objects)

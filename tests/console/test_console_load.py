@@ -31,6 +31,13 @@ def test_the_page_shows_a_busy_key_and_limits_it(make_server, open_console):
     [limit] = firn.json("limit", "list")["limits"]
     assert (limit["name"], limit["requests_per_second"], limit["bytes_per_second"]) == ("etl", 20, 3 << 19)
 
+    press(page, "button", "Add limit")
+    page.get_by_label("Kind").select_option("user")
+    page.get_by_label("Name").fill("etl")
+    page.get_by_label("Requests a second").fill("30")
+    press(page, "button", "Save")
+    expect(limits).to_contain_text("useretl30/s1.5 MiB/s")
+
     viewer = open_console(server, "/load", make_user(server, allow("firn:ListLimits")))
     expect(viewer.get_by_role("region", name="Limits")).to_contain_text("etl")
     expect(viewer.get_by_role("main").get_by_role("button")).to_have_count(0)

@@ -45,7 +45,10 @@ function LimitDialog({ limit, onSaved, onClose }: LimitDialogProps) {
   const [mebibytes, setMebibytes] = useInputState(String(limit.bytes_per_second / mebibyte || ""));
   const isNew = limit === newLimit;
   const save = async () => {
-    const rates = { requests: requests || "0", bytes: String(Math.ceil(Number(mebibytes) * mebibyte)) };
+    // The form for a new limit does not show an existing rate, so an empty field must not remove it.
+    const empty = isNew ? undefined : "0";
+    const bytes = mebibytes && String(Math.ceil(Number(mebibytes) * mebibyte));
+    const rates = { requests: requests || empty, bytes: bytes || empty };
     await admin.put(pathOf(kind, name), { ...rates, account: limit.account });
     await onSaved();
   };

@@ -9,6 +9,7 @@ import { conditionOf, PARTS_MAX, withRetries, type Write, writeInParts } from ".
 /** The limit of CopyObject. */
 const COPY_BYTES_MAX = 5 * 2 ** 30;
 const COPY_PART_BYTES = 2 ** 29;
+const TRASH_PREFIX = ".firn-trash/";
 /** The console's port adds "x-firn-object-" to two of them. */
 const DESCRIBING_HEADER =
   /^(?:x-firn-object-)?(content-(?:type|encoding|language|disposition)|cache-control|expires|x-amz-meta-.*)$/;
@@ -37,8 +38,10 @@ function etagOf({ head }: Source): string {
   return head.get("etag") ?? "";
 }
 
-function encryptionOf({ head }: Source): Record<string, string> {
-  return Object.fromEntries([...head].filter(([name]) => ENCRYPTION_HEADERS.includes(name)));
+/** The attributes that CopyObject takes from the request, and never from its source. */
+function requestedAttributesOf({ head }: Source): Record<string, string> {
+  const names = [...ENCRYPTION_HEADERS, "x-amz-website-redirect-location"];
+  return Object.fromEntries([...head].filter(([name]) => names.includes(name)));
 }
 
 /** Copies the source or a range of it, unless it has changed. Returns the entity tag of the copy. */
@@ -57,7 +60,7 @@ function sendCopy(source: Source, { bucket, key, signal }: Write, request: S3Req
 
 /** Unlike CopyObject, a multipart upload takes neither metadata nor tags from its source. */
 async function attributesOf(source: Source, signal: AbortSignal): Promise<Record<string, string>> {
-  const headers = encryptionOf(source);
+  const headers = requestedAttributesOf(source);
   for (const [name, value] of source.head) {
     const original = DESCRIBING_HEADER.exec(name)?.[1];
     if (original) headers[original] = value;
@@ -84,7 +87,7 @@ async function copyInspected(source: Source, write: Write): Promise<Written> {
   const size = Number(source.head.get("content-length"));
   try {
     if (size > COPY_BYTES_MAX) await copyInParts(source, write, size);
-    else await sendCopy(source, write, { headers: { ...encryptionOf(source), ...conditionOf(write) } });
+    else await sendCopy(source, write, { headers: { ...requestedAttributesOf(source), ...conditionOf(write) } });
     return "done";
   } catch (error) {
     if (!hasStatus(error, 412)) throw error;
@@ -114,6 +117,7 @@ async function renameObject(object: ObjectRef, write: Write): Promise<Written> {
 
 /** Within a bucket it is one atomic step. Otherwise the source is deleted only if it is still the one that was copied. */
 export async function moveObject(object: ObjectRef, write: Write): Promise<Written> {
+  if (object.key.startsWith(TRASH_PREFIX)) throw new Error("The trash of tables must stay here to undo their changes.");
   if (object.bucket === write.bucket) return renameObject(object, write);
   const source = await inspect(object, write.signal);
   if ((await copyInspected(source, write)) === "exists") return "exists";

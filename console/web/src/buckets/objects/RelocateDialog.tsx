@@ -143,6 +143,10 @@ export function RelocateDialog(props: RelocateDialogProps) {
     <FormDialog opened staysOpen title={title} submitLabel={verb} onSubmit={submit} onClose={onClose}>
       <KeyList keys={entries.map(({ key }) => key)} />
       {fields}
+      <Text size="sm" c="dimmed">
+        Each object keeps its metadata, tags and encryption. Its legal hold and retention do not follow it, and a copy
+        has the standard storage class.
+      </Text>
       {progress}
     </FormDialog>
   );

@@ -132,6 +132,12 @@ export async function renameEntry(kind: Kind, from: TableName, to: TableName): P
   await catalog.post(pathOf(from.warehouse, `${kind}s`, "rename"), undefined, { source, destination });
 }
 
-export async function dropEntry(kind: Kind, entry: TableName, purge = false): Promise<void> {
+/** The REST API drops by name. `uuid` is that of the table or view that the user saw, if it could be loaded. */
+export async function dropEntry(kind: Kind, entry: TableName, uuid: string | undefined, purge = false): Promise<void> {
+  if (uuid) {
+    const query = kind === "table" ? { snapshots: "refs" } : undefined;
+    const { metadata } = await catalog.get<{ metadata: Record<string, unknown> }>(entryPath(kind, entry), query);
+    if (metadata[`${kind}-uuid`] !== uuid) throw new Error(`Another ${kind} has this name now. Nothing was dropped.`);
+  }
   await catalog.delete(entryPath(kind, entry), { purgeRequested: purge || undefined });
 }

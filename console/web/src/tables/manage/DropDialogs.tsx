@@ -72,6 +72,7 @@ function fateOfFiles(purge: boolean, isCollected: boolean): string {
 export function DropTableDialog(props: { table: TableName; metadata?: TableMetadata; onClose: () => void }) {
   const { table, metadata, onClose } = props;
   const [purge, setPurge] = useState(false);
+  const [uuid] = useState(metadata?.["table-uuid"]);
   const leave = useLeave();
   const may = useAllowed({ purge: need("s3tables:PutTableData", table), undrop: need("firn:UndropTable", table) });
   const { data: outlook } = useQuery({
@@ -83,7 +84,7 @@ export function DropTableDialog(props: { table: TableName; metadata?: TableMetad
   const isCollected = (metadata?.properties?.["gc.enabled"] ?? "true").toLowerCase() === "true";
   const canUndo = outlook?.retentionMs !== undefined;
   const drop = async () => {
-    await dropEntry("table", table, purge);
+    await dropEntry("table", table, uuid, purge);
     notify(`The table is dropped.${outlook?.obstacle === undefined ? "" : " It cannot be brought back."}`);
     leave(scopeHref(table, { dropped: canUndo ? table.name : undefined }));
   };
@@ -115,10 +116,12 @@ export function DropTableDialog(props: { table: TableName; metadata?: TableMetad
   );
 }
 
-export function DropViewDialog({ view, onClose }: { view: TableName; onClose: () => void }) {
+export function DropViewDialog(props: { view: TableName; uuid: string; onClose: () => void }) {
+  const { view, onClose } = props;
+  const [uuid] = useState(props.uuid);
   const leave = useLeave();
   const drop = async () => {
-    await dropEntry("view", view);
+    await dropEntry("view", view, uuid);
     notify("The view is dropped.");
     leave(scopeHref(view));
   };

@@ -80,6 +80,7 @@ export function TableActions({ table, metadata }: { table: TableName; metadata?:
   return <Actions kind="table" entry={table} dropDialog={dialog} />;
 }
 
-export function ViewActions({ view }: { view: TableName }) {
-  return <Actions kind="view" entry={view} dropDialog={(close) => <DropViewDialog view={view} onClose={close} />} />;
+export function ViewActions({ view, uuid }: { view: TableName; uuid: string }) {
+  const dialog = (close: () => void) => <DropViewDialog view={view} uuid={uuid} onClose={close} />;
+  return <Actions kind="view" entry={view} dropDialog={dialog} />;
 }

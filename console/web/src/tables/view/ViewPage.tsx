@@ -134,7 +134,7 @@ export function ViewPage({ view }: { view: TableName }) {
         title={view.name}
         crumbs={crumbsOf(view)}
         description="View"
-        actions={loaded.isSuccess && <ViewActions view={view} />}
+        actions={loaded.isSuccess && <ViewActions view={view} uuid={loaded.data.metadata["view-uuid"]} />}
         manual="console.md#tables"
       />
       <QueryState query={loaded} right="s3tables:GetTableMetadataLocation">
