@@ -378,7 +378,7 @@ Task<Reply> MountedCall::respond() {
     const KnownBucket* const bucket = parts_.request.access->buckets().loaded(route.bucket);
     if (Throttle::limits(bucket) &&
         (!route.handler_authorizes || request_.access->check_policies(route.action, resource))) {
-      CO_TRY(co_await parts_.request.throttle->admit_bucket(*bucket));
+      CO_TRY(co_await parts_.request.throttle->admit_bucket(bucket));
     }
     ServerContext& context = parts_.context;
     DocumentMemory& memory = request_.identity.anonymous() ? context.unverified_documents : context.documents;

@@ -166,6 +166,8 @@ boost::asio::awaitable<bool> Session::respond(HeadOutcome head, Result<> begun) 
     if (const Result<> admitted = co_await throttle_.admit_reply(reply); !admitted)
       reply = failure_reply(admitted.error());
   }
+  // Iceberg's REST clients repeat a commit only with this header. Otherwise they take its outcome for unknown.
+  if (throttle_.was_rejected()) reply.add("Retry-After", "1");
   connection_.input().shrink();  // The client may read the response slowly.
   keep_alive_ = reusable();
   const bool sent = co_await send(std::move(reply));

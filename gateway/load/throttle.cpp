@@ -63,10 +63,13 @@ bool Throttle::limits(const KnownBucket* bucket) {
   return bucket != nullptr && bucket->access != nullptr && AccessSettings::of(*bucket->access).load_limit().is_set();
 }
 
-Task<> Throttle::admit_bucket(const KnownBucket& bucket) {
+Task<> Throttle::admit_bucket(const KnownBucket* bucket, const KnownBucket* source) {
   if (std::exchange(has_bucket_, true)) co_return Unit{};
-  const identity::ScopedLoadLimit limit{"bucket " + bucket.name, AccessSettings::of(*bucket.access).load_limit()};
-  co_return co_await admit({&limit, 1});
+  std::vector<identity::ScopedLoadLimit> found;
+  for (const KnownBucket* const each : {bucket, source != bucket ? source : nullptr}) {
+    if (limits(each)) found.push_back({"bucket " + each->name, AccessSettings::of(*each->access).load_limit()});
+  }
+  co_return co_await admit(found);
 }
 
 Task<> Throttle::admit(std::span<const identity::ScopedLoadLimit> limits) {

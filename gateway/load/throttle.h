@@ -47,8 +47,9 @@ class Throttle {
   /// After authentication.
   Task<> admit_caller();
   static bool limits(const KnownBucket* bucket);
-  /// After authorisation, so that other teams cannot use up the limit. Counts once for each request.
-  Task<> admit_bucket(const KnownBucket& bucket);
+  /// After authorisation, so that other teams cannot use up the limit. Counts once for each request. `source` is the
+  /// bucket that a copy reads. Either may be null.
+  Task<> admit_bucket(const KnownBucket* bucket, const KnownBucket* source = nullptr);
 
   bool limits_bytes() const { return !accounts_.empty(); }
   /// Before the head is sent. Makes the reply's stream keep to the limits. Only a GET waits here, or fails.

@@ -131,19 +131,19 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
   request.operation = &operation;
   request.found_bucket = nullptr;
   const KnownBucket* bucket = nullptr;
+  const KnownBucket* source = nullptr;
   if (operation.scope != Scope::service && operation.rules.bucket != BucketUse::creates) {
     bucket = access.buckets().known(request.bucket);
     if (bucket == nullptr) bucket = co_await access.buckets().load(request.bucket);
     request.found_bucket = &bucket->found;
     if (operation.method != Verb::options && has_minio_dialect(request)) CO_TRY(translate_from_minio(request));
-    if (operation.rules.source == SourceRights::read) co_await load_source_bucket(request);
+    if (operation.rules.source == SourceRights::read) source = co_await load_source_bucket(request);
   }
   if (!operation.unauthenticated) {
     const Need need = own_need(request);
     auto decided = access.decide_now(need);
     if (!decided || !*decided) CO_TRY(co_await check_own_action(request, need, std::move(decided)));
     if (operation.rules.callers != Callers::all) CO_TRY(co_await check_caller(request));
-    if (Throttle::limits(bucket)) CO_TRY(co_await request.throttle->admit_bucket(*bucket));
   }
   if (operation.method != Verb::options) CO_TRY(reject_missing_extensions(request));
   if (operation.scope == Scope::service || is_absent(operation)) co_return co_await operation.handle(request);
@@ -153,6 +153,9 @@ Task<Reply> run_operation(const Operation& operation, Request& request) {
     std::vector<Need> needs = further_needs(request);
     if (!needs.empty() || operation.rules.source != SourceRights::none) {
       CO_TRY(co_await check_further(request, std::move(needs)));
+    }
+    if (Throttle::limits(bucket) || Throttle::limits(source)) {
+      CO_TRY(co_await request.throttle->admit_bucket(bucket, source));
     }
   }
   const metadata::Bucket* const found = bucket != nullptr && bucket->found ? &*bucket->found : nullptr;
@@ -240,9 +243,10 @@ Task<> authorize_form(Request& request) {
   CO_TRY(reject_missing_extensions(request));
   const Need need{"s3:PutObject", {.bucket = request.bucket, .name = request.key}};
   CO_TRY(co_await request.access->require(need));
+  CO_TRY(co_await check_further(request, further_needs(request)));
   const KnownBucket* const bucket = request.access->buckets().loaded(request.bucket);
-  if (Throttle::limits(bucket)) CO_TRY(co_await request.throttle->admit_bucket(*bucket));
-  co_return co_await check_further(request, further_needs(request));
+  if (Throttle::limits(bucket)) CO_TRY(co_await request.throttle->admit_bucket(bucket));
+  co_return Unit{};
 }
 
 const BucketAccess* bucket_access_of(const Request& request) {

@@ -69,9 +69,10 @@ Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus) {
   return source;
 }
 
-boost::asio::awaitable<void> load_source_bucket(const Request& request) {
+boost::asio::awaitable<const KnownBucket*> load_source_bucket(const Request& request) {
   const auto source = parse_copy_source(request.header("x-amz-copy-source"));
-  if (source) co_await request.access->buckets().load(source->bucket);
+  if (!source) co_return nullptr;
+  co_return co_await request.access->buckets().load(source->bucket);
 }
 
 Task<> check_source_is_current(const Request& request) {

@@ -11,6 +11,8 @@
 
 namespace firn::gateway {
 
+struct KnownBucket;
+
 /// Another object, as a header names it.
 struct SourceName {
   std::string bucket, key;
@@ -27,8 +29,8 @@ struct CopiedVersion {
 /// Errc::invalid_argument, no_such_version.
 Result<SourceName> parse_copy_source(std::string_view header, PlusSign plus = PlusSign::space);
 
-/// The key of a copy's source depends on its bucket's dialect. Call this before any decision.
-boost::asio::awaitable<void> load_source_bucket(const Request& request);
+/// The key of a copy's source depends on its bucket's dialect. Call this before any decision. Null if it is malformed.
+boost::asio::awaitable<const KnownBucket*> load_source_bucket(const Request& request);
 /// Where requests are forwarded, a copy must not read a replica: a move would copy old bytes and delete the new ones.
 Task<> check_source_is_current(const Request& request);
 /// Before a copy is forwarded: the other site cannot read a bucket that this one writes, and may have its own of that

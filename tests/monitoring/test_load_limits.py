@@ -109,6 +109,18 @@ def test_a_bucket_counts_s3_and_the_catalog_but_no_denied_request(server, firn, 
                       lambda: catalogs[0].ok("GET", table_path("t")), lambda: catalogs[1].ok("GET", "namespaces")) >= 1
 
 
+def test_a_copy_counts_at_its_source_too_unless_it_is_denied(server, firn, bucket):
+    other = server.add_bucket(unique("other"))
+    outsider = make_user(server, allow("s3:*", [f"arn:aws:s3:::{other}/*"]))
+    copy = {"Bucket": other, "Key": "k", "CopySource": f"{bucket}/k"}
+    firn.text("limit", "set", bucket, "--requests", "2")
+    before = delayed(server)
+    assert {error_code(outsider.s3.copy_object, **copy) for _ in range(10)} == {"AccessDenied"}
+    assert delayed(server) == before
+    s3 = server.client()
+    assert seconds_of(*[lambda: s3.copy_object(**copy)] * 4) >= 1
+
+
 def test_bytes_are_limited_in_both_directions_and_arrive_whole(server, firn, bucket, rng):
     user, body = make_user(server, EVERYTHING), rng.randbytes(1024 * KIB)
     firn.text("limit", "set", "--user", user.name, "--bytes", "512KiB")
@@ -126,6 +138,7 @@ def test_excess_gets_slow_down_and_changes_nothing(server, firn, bucket):
     keys = [f"new/{number:02}" for number in range(40)]
     responses = at_once(*[lambda key=key: user.wire().put(f"/{bucket}/{key}", body=b"x") for key in keys])
     assert {(response.status, response.code) for response in responses} == {(200, None), (503, "SlowDown")}
+    assert {response.headers.get("retry-after") for response in responses if response.status == 503} == {"1"}
     stored = [each["Key"] for each in server.client().list_objects_v2(Bucket=bucket, Prefix="new/")["Contents"]]
     assert stored == [key for key, response in zip(keys, responses, strict=True) if response.status == 200]
 

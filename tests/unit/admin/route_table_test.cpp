@@ -53,7 +53,9 @@ TEST(TheRouteTable, GivesEachRouteItsOwnDocumentedAction) {
   for (const Route& route : admin_routes()) {
     // LDAP users and groups need the same rights as local ones, so that one Deny covers both.
     // A table's review reveals its grants, so it needs the right to list those.
-    const bool shares_action = route.path.starts_with("ldap/") || route.path == "tables/access";
+    // The limits of buckets, users and groups have one right to set them, and one to clear them.
+    const bool shares_action =
+        route.path.starts_with("ldap/") || route.path == "tables/access" || route.path.starts_with("limits/");
     EXPECT_TRUE(shares_action || actions.insert(route.action).second) << route.action;
     EXPECT_NE(page.str().find("`" + std::string(route.action) + "`"), std::string::npos) << route.action;
   }

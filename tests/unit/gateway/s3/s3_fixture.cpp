@@ -6,6 +6,7 @@
 
 #include "firn/base/digest.h"
 #include "firn/base/percent_decoding.h"
+#include "load/throttle.h"
 #include "run.h"
 #include "s3/authorization.h"
 #include "s3/error_reply.h"
@@ -16,6 +17,12 @@ namespace firn::test {
 using namespace gateway;
 
 namespace {
+
+class OpenConnection final : public Throttle::Owner {
+  void note_waiting(bool /*is_waiting*/) override {}
+  bool is_finishing() const override { return false; }
+  bool is_closed() const override { return false; }
+};
 
 class FakeBody final : public RequestBody {
  public:
@@ -147,6 +154,9 @@ Answer S3Fixture::send(const std::string& line, const Headers& headers, const st
   access.buckets().read_token().add(metadata::GroupId{});  // As the session's barrier does.
   request.access = &access;
   request.lifecycle = &lifecycle;
+  OpenConnection connection;
+  Throttle throttle(request, connection);
+  request.throttle = &throttle;
 
   const Operation& operation = route(request.method, scope_of(request), request.query, fields);
   auto result = run(run_operation(operation, request));
