@@ -1,7 +1,8 @@
 """`firn check`, which leads to fsck, scrub and verify."""
 
-from harness.firn import Firn
 from s3.test_administration import LARGE, lose_records, objects, put
+
+from harness.firn import Firn
 
 
 def test_check_runs_each_of_the_three_checks(make_server, rng):
