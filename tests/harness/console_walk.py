@@ -36,7 +36,8 @@ def kind_of(address):
     if parts.path.startswith("/manual"):
         return "manual"
     query = urllib.parse.parse_qsl(parts.query)
-    words = [re.sub("^/buckets/[^/]+", "/buckets/bucket", parts.path), *(value if name == "tab" else name for name, value in query)]
+    path = re.sub("^/buckets/[^/]+", "/buckets/bucket", parts.path)
+    words = [path, *(value if name == "tab" else name for name, value in query)]
     return "-".join(re.findall(r"[a-z0-9]+", " ".join(words))) or "overview"
 
 
