@@ -2,12 +2,11 @@
 
 import functools
 import itertools
-import shutil
 
 import pytest
 
 from harness import records
-from harness.server import FirnServer
+from harness.proxied_sites import proxied_sites
 from harness.site_following import (
     INLINE_BYTES,
     METRICS,
@@ -25,8 +24,8 @@ from harness.site_following import (
     rename,
     replica_row,
 )
-from harness.site_proxy import CUT, DROP, FLIP, HANG, LOSE, SiteProxy
-from harness.sites import Site, eventually
+from harness.site_proxy import CUT, DROP, FLIP, HANG, LOSE
+from harness.sites import eventually
 
 MIB = 1 << 20
 BUCKETS = ("states", "faults", "renames", "large", "paused", "destroyed", "other")
@@ -34,23 +33,7 @@ BUCKETS = ("states", "faults", "renames", "large", "paused", "destroyed", "other
 
 @pytest.fixture(scope="module")
 def shared_sites(tmp_path_factory):
-    root = tmp_path_factory.mktemp("following")
-    servers = [FirnServer(root / name, flags=[*METRICS, "--reclaim-grace", "1"]) for name in ("east", "west")]
-    proxy = SiteProxy(servers[0].endpoint)
-    try:
-        east, west = (Site(server.root.name, server.start()) for server in servers)
-        east.url = proxy.url
-        for bucket in BUCKETS:
-            east.s3.create_bucket(Bucket=bucket)
-        east.add(west)
-        east.settle()
-        yield east, west, proxy
-        assert west.server.stop() == 0
-    finally:
-        proxy.close()
-        for server in servers:
-            server.kill()
-        shutil.rmtree(root, ignore_errors=True)
+    yield from proxied_sites(tmp_path_factory.mktemp("following"), BUCKETS, flags=[*METRICS, "--reclaim-grace", "1"])
 
 
 @pytest.fixture

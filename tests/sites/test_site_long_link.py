@@ -1,17 +1,16 @@
 """A replica fills a long link with small objects, and fetches only the new part of a table's metadata."""
 
 import collections
-import shutil
 import threading
 
 import pytest
 
 from harness import records
 from harness.encrypted_versions import master_keys
-from harness.server import FirnServer
+from harness.proxied_sites import proxied_sites
 from harness.site_following import METRICS, assert_equal, await_problem, fill, listing
-from harness.site_proxy import DROP, FLIP, SiteProxy
-from harness.sites import Site, eventually
+from harness.site_proxy import DROP, FLIP
+from harness.sites import eventually
 from harness.streams import Stream
 
 KIB = 1 << 10
@@ -21,24 +20,8 @@ TRANSFERS = ("log", "versions", "bytes", "bodies", "delta")
 
 @pytest.fixture(scope="module")
 def shared_sites(tmp_path_factory):
-    root = tmp_path_factory.mktemp("long-link")
-    flags = [*METRICS, "--table-maintenance", "manual"]
-    servers = [FirnServer(root / name, flags=flags, environment=master_keys("key")) for name in ("east", "west")]
-    proxy = SiteProxy(servers[0].endpoint)
-    try:
-        east, west = (Site(server.root.name, server.start()) for server in servers)
-        east.url = proxy.url
-        for bucket in BUCKETS:
-            east.s3.create_bucket(Bucket=bucket)
-        east.add(west)
-        east.settle()
-        yield east, west, proxy
-        assert west.server.stop() == 0
-    finally:
-        proxy.close()
-        for server in servers:
-            server.kill()
-        shutil.rmtree(root, ignore_errors=True)
+    yield from proxied_sites(tmp_path_factory.mktemp("long-link"), BUCKETS,
+                             flags=[*METRICS, "--table-maintenance", "manual"], environment=master_keys("key"))
 
 
 @pytest.fixture
