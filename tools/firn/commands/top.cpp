@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "command.h"
+#include "commands/table.h"
 #include "firn/base/try.h"
 #include "json_fields.h"
 #include "request.h"
