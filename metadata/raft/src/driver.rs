@@ -103,7 +103,7 @@ impl Driver {
         let mut next_tick = Instant::now() + self.tick;
         self.publish();
         loop {
-            let due = self.rests_until().map_or(next_tick, |until| until.max(next_tick));
+            let due = self.rest.until().map_or(next_tick, |until| until.max(next_tick));
             let wait = due.saturating_duration_since(Instant::now());
             match self.inputs.recv_timeout(wait) {
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
@@ -131,7 +131,7 @@ impl Driver {
             if now >= next_tick {
                 // Skip missed ticks, so that a long pause does not trigger an election.
                 next_tick = (next_tick + self.tick).max(now);
-                if self.rests(now) {
+                if self.rest.skips_tick(&mut self.node, &self.rounds, now) {
                     next_tick = now + self.tick;
                 } else {
                     self.node.tick();
@@ -150,7 +150,7 @@ impl Driver {
 
     fn take(&mut self, input: Input) -> Result<(), String> {
         if matches!(input, Input::Propose(_) | Input::Change(..) | Input::Transfer(_)) {
-            self.wake();
+            self.rest.wake(&self.node);
         }
         match input {
             Input::Propose(entries) => self.proposals.extend(entries),
@@ -163,7 +163,7 @@ impl Driver {
             }
             Input::Message(bytes) => self.step(&bytes)?,
             Input::Unreachable(node) => self.unreachable(node),
-            Input::Wake => self.wake(),
+            Input::Wake => self.rest.wake(&self.node),
             Input::Change(kind, member) => {
                 let mut change = ConfChange::default();
                 change.set_change_type(kind);
@@ -252,7 +252,10 @@ impl Driver {
             return Ok(());
         };
         // A wiped node has a new member id, and ignores messages for its old one.
-        if message.to != self.node.raft.id || !self.is_of_history(message.term) || !self.note_for_rest(&message) {
+        if message.to != self.node.raft.id || !self.is_of_history(message.term) {
+            return Ok(());
+        }
+        if !self.rest.note(&self.node, &self.rounds, &message) {
             return Ok(());
         }
         match message.get_msg_type() {
@@ -297,7 +300,7 @@ impl Driver {
         let members: Vec<u64> = self.node.raft.prs().iter().map(|(id, _)| *id).collect();
         for member in members {
             if member & u64::from(u32::MAX) == node {
-                self.wake();
+                self.rest.wake(&self.node);
                 self.node.report_unreachable(member);
                 self.snapshot_failed(member);
             }
@@ -315,7 +318,7 @@ impl Driver {
 
     fn rounds(&mut self) -> Result<(), String> {
         self.drop_late_answers();
-        self.announce_rest();
+        self.rest.announce(&mut self.node, &self.rounds);
         self.send_reads_early();
         while self.node.has_ready() {
             self.round()?;

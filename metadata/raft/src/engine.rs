@@ -16,6 +16,7 @@ use crate::change::{key, Change};
 use crate::copies::Copies;
 use crate::driver::{Driver, Input, MESSAGE_BYTES_MAX};
 use crate::host::{Host, Standing};
+use crate::rest::{register_group, Rest};
 use crate::rounds::Rounds;
 use crate::status::Status;
 use crate::store::{first_term, history_of, load, Store, UNWRITTEN_BYTES_MAX};
@@ -212,7 +213,7 @@ impl Engine {
 
     fn spawn(&self, node: RawNode<Store>, tick: Duration, start: u64) -> std::io::Result<()> {
         let (inputs, taken) = channel();
-        crate::rest::register_group(node.raft.id, inputs.clone());
+        register_group(node.raft.id, inputs.clone());
         let (writer, writer_jobs) = channel();
         let (applier, applier_jobs) = channel();
         let mut threads = Vec::new();
@@ -235,6 +236,7 @@ impl Engine {
         let (host, status) = (self.host.clone(), self.status.clone());
         let drive = move || {
             let applier = applier::Feeder::new(applier, node.raft.raft_log.applied, ended);
+            let rest = Rest::new(host.clone(), tick);
             Driver {
                 node,
                 host,
@@ -245,7 +247,7 @@ impl Engine {
                 tick,
                 start,
                 rounds: Rounds::default(),
-                rest: Default::default(),
+                rest,
                 offered_to_lead: None,
                 standing: Standing::default(),
                 snapshots_sent: Default::default(),

@@ -4,13 +4,16 @@
 
 use std::collections::HashSet;
 use std::sync::mpsc::Sender;
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use raft::eraftpb::{Message, MessageType};
-use raft::StateRole;
+use raft::{RawNode, StateRole};
 
-use crate::driver::{Driver, Input};
+use crate::driver::Input;
+use crate::host::Host;
+use crate::rounds::Rounds;
+use crate::store::Store;
 use crate::writer::send_all;
 
 /// Between the heartbeats of a resting leader.
@@ -29,6 +32,8 @@ const RESTS: u64 = 1;
 const WAKE_UP: u64 = 2;
 
 pub struct Rest {
+    host: Arc<dyn Host>,
+    tick: Duration,
     /// Set while this member rests: when the leader's next heartbeat is due, or a follower stops waiting for it.
     until: Option<Instant>,
     active_at: Instant,
@@ -36,29 +41,6 @@ pub struct Rest {
     ready: HashSet<u64>,
     /// The newest unanswered read, and since when no read was answered.
     read: Option<(u64, Instant)>,
-}
-
-impl Default for Rest {
-    fn default() -> Self {
-        Rest {
-            until: None,
-            active_at: Instant::now(),
-            ready: HashSet::new(),
-            read: None,
-        }
-    }
-}
-
-impl Rest {
-    pub fn read_began(&mut self, request: u64) {
-        let since = self.read.map_or_else(Instant::now, |(_, since)| since);
-        self.read = Some((request, since));
-    }
-
-    pub fn read_ended(&mut self, request: u64) {
-        let later = self.read.filter(|(newest, _)| *newest > request);
-        self.read = later.map(|(newest, _)| (newest, Instant::now()));
-    }
 }
 
 /// The groups of this process, each with its node's number.
@@ -84,18 +66,39 @@ fn next_period(now: Instant, period: Duration) -> Instant {
     latest - Duration::from_nanos(beyond as u64)
 }
 
-impl Driver {
+impl Rest {
+    pub fn new(host: Arc<dyn Host>, tick: Duration) -> Self {
+        Rest {
+            host,
+            tick,
+            until: None,
+            active_at: Instant::now(),
+            ready: HashSet::new(),
+            read: None,
+        }
+    }
+
+    pub fn read_began(&mut self, request: u64) {
+        let since = self.read.map_or_else(Instant::now, |(_, since)| since);
+        self.read = Some((request, since));
+    }
+
+    pub fn read_ended(&mut self, request: u64) {
+        let later = self.read.filter(|(newest, _)| *newest > request);
+        self.read = later.map(|(newest, _)| (newest, Instant::now()));
+    }
+
     /// While resting: when the Raft thread must run next.
-    pub fn rests_until(&self) -> Option<Instant> {
-        let until = self.rest.until?;
+    pub fn until(&self) -> Option<Instant> {
+        let until = self.until?;
         Some(self.read_is_late_at().map_or(until, |late| late.min(until)))
     }
 
     /// Call it when a tick is due. Returns whether to skip Raft's tick.
-    pub fn rests(&mut self, now: Instant) -> bool {
-        let raft = &self.node.raft;
+    pub fn skips_tick(&mut self, node: &mut RawNode<Store>, rounds: &Rounds, now: Instant) -> bool {
+        let raft = &node.raft;
         let is_read_late = self.read_is_late_at().is_some_and(|late| late <= now);
-        let is_leader_silent = match self.rest.until {
+        let is_leader_silent = match self.until {
             Some(_) => is_read_late,
             None => raft.election_elapsed == raft.heartbeat_timeout() + LATE_HEARTBEAT_TICKS,
         };
@@ -103,31 +106,33 @@ impl Driver {
             wake_all_groups(raft.id);
         }
         if is_read_late {
-            self.rest.read = None;
-            self.wake();
+            self.read = None;
+            self.wake(node);
         }
-        if self.rest.until.is_some_and(|until| now < until) {
+        if self.until.is_some_and(|until| now < until) {
             return true;
         }
-        if self.node.raft.state == StateRole::Leader {
-            self.rest.until = self.all_are_ready().then(|| next_period(now, self.tick * PERIOD_TICKS));
-            if self.rest.until.is_some() {
-                self.rest.ready.clear();
-                self.node.ping();
+        if node.raft.state == StateRole::Leader {
+            self.until = self
+                .all_are_ready(node, rounds)
+                .then(|| next_period(now, self.tick * PERIOD_TICKS));
+            if self.until.is_some() {
+                self.ready.clear();
+                node.ping();
             }
-        } else if self.rest.until.is_some() {
-            self.wake();
+        } else if self.until.is_some() {
+            self.wake(node);
         }
-        self.rest.until.is_some()
+        self.until.is_some()
     }
 
     /// A follower tells the others, because the leader may be dead and an election needs their ticks.
-    pub fn wake(&mut self) {
-        self.rest.active_at = Instant::now();
-        if self.rest.until.take().is_none() || self.node.raft.state == StateRole::Leader {
+    pub fn wake(&mut self, node: &RawNode<Store>) {
+        self.active_at = Instant::now();
+        if self.until.take().is_none() || node.raft.state == StateRole::Leader {
             return;
         }
-        let raft = &self.node.raft;
+        let raft = &node.raft;
         let others = raft.prs().iter().filter(|(id, _)| **id != raft.id);
         let calls = others.map(|(id, _)| Message {
             msg_type: MessageType::MsgHeartbeatResponse,
@@ -141,38 +146,38 @@ impl Driver {
     }
 
     /// Call it before Raft sees the message. Returns false if the message is not for Raft.
-    pub fn note_for_rest(&mut self, message: &Message) -> bool {
-        let raft = &self.node.raft;
+    pub fn note(&mut self, node: &RawNode<Store>, rounds: &Rounds, message: &Message) -> bool {
+        let raft = &node.raft;
         let is_current = message.term == raft.term;
         match message.get_msg_type() {
             MessageType::MsgHeartbeatResponse if message.reject_hint == WAKE_UP => {
-                self.wake();
+                self.wake(node);
                 return false;
             }
             MessageType::MsgHeartbeatResponse if is_current && message.reject_hint == RESTS => {
-                self.rest.ready.insert(message.from);
+                self.ready.insert(message.from);
             }
             MessageType::MsgHeartbeatResponse if is_current && raft.state == StateRole::Leader => {
-                self.rest.ready.remove(&message.from);
-                self.rest.until = None;
+                self.ready.remove(&message.from);
+                self.until = None;
             }
             MessageType::MsgHeartbeat if is_current && message.from == raft.leader_id => {
-                let rests = message.reject_hint == RESTS && self.is_ready();
-                self.rest.until = rests.then(|| Instant::now() + 2 * self.tick * PERIOD_TICKS);
+                let rests = message.reject_hint == RESTS && self.is_ready(rounds);
+                self.until = rests.then(|| Instant::now() + 2 * self.tick * PERIOD_TICKS);
             }
             MessageType::MsgReadIndex | MessageType::MsgReadIndexResp if message.term <= raft.term => {}
-            _ => self.wake(),
+            _ => self.wake(node),
         }
         true
     }
 
     /// Marks the heartbeats and responses that are about to be sent.
-    pub fn announce_rest(&mut self) {
-        let (kind, rests) = match self.node.raft.state {
-            StateRole::Leader => (MessageType::MsgHeartbeat, self.rest.until.is_some()),
-            _ => (MessageType::MsgHeartbeatResponse, self.is_ready()),
+    pub fn announce(&self, node: &mut RawNode<Store>, rounds: &Rounds) {
+        let (kind, rests) = match node.raft.state {
+            StateRole::Leader => (MessageType::MsgHeartbeat, self.until.is_some()),
+            _ => (MessageType::MsgHeartbeatResponse, self.is_ready(rounds)),
         };
-        for message in &mut self.node.raft.msgs {
+        for message in &mut node.raft.msgs {
             if rests && message.get_msg_type() == kind {
                 message.reject_hint = RESTS;
             }
@@ -180,20 +185,20 @@ impl Driver {
     }
 
     fn read_is_late_at(&self) -> Option<Instant> {
-        self.rest.read.map(|(_, since)| since + self.tick * READ_PATIENCE_TICKS)
+        self.read.map(|(_, since)| since + self.tick * READ_PATIENCE_TICKS)
     }
 
-    fn is_ready(&self) -> bool {
-        self.rounds.given == self.rounds.written && self.rest.active_at.elapsed() >= self.tick * AWAKE_TICKS
+    fn is_ready(&self, rounds: &Rounds) -> bool {
+        rounds.given == rounds.written && self.active_at.elapsed() >= self.tick * AWAKE_TICKS
     }
 
     /// Every member has responded, and knows that the whole log is committed.
-    fn all_are_ready(&self) -> bool {
-        let raft = &self.node.raft;
+    fn all_are_ready(&self, node: &RawNode<Store>, rounds: &Rounds) -> bool {
+        let raft = &node.raft;
         let mut others = raft.prs().iter().filter(|(id, _)| **id != raft.id);
-        self.is_ready()
+        self.is_ready(rounds)
             && others.all(|(id, progress)| {
-                self.rest.ready.contains(id)
+                self.ready.contains(id)
                     && progress.recent_active
                     && progress.committed_index == raft.raft_log.last_index()
             })
