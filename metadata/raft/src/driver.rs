@@ -1,6 +1,5 @@
 //! The Raft thread, which owns the consensus state. Drives and apply have their own threads.
 
-use std::collections::HashMap;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::sync::mpsc::{sync_channel, Receiver, RecvTimeoutError, Sender};
 use std::sync::{Arc, Mutex};
@@ -16,6 +15,7 @@ use crate::copy::panic_text;
 use crate::host::{Host, Standing};
 use crate::rest::Rest;
 use crate::rounds::Rounds;
+use crate::snapshots::Snapshots;
 use crate::status::Status;
 use crate::store::{history_of, Store};
 use crate::told::Waiting;
@@ -68,13 +68,7 @@ pub struct Driver {
     /// When leadership was last offered to another, because the drives here are behind.
     pub offered_to_lead: Option<Instant>,
     pub standing: Standing,
-    /// Members that were sent a snapshot, and when.
-    pub snapshots_sent: HashMap<u64, Instant>,
-    /// The message whose snapshot is being fetched.
-    pub fetching: Option<Message>,
-    /// The last snapshot offer that arrived meanwhile. Its sender awaits a response, and may be another leader.
-    pub offered: Option<Message>,
-    pub snapshot_asked: bool,
+    pub snapshots: Snapshots,
     /// Proposed together, so that they travel together.
     pub proposals: Vec<Bytes>,
     /// Used only on the leader.
@@ -136,7 +130,7 @@ impl Driver {
                 } else {
                     self.node.tick();
                 }
-                self.look_at_snapshots();
+                self.snapshots.poll(&mut self.node, &*self.host);
                 self.look_at_drives();
                 self.host.tick();
                 self.publish();
@@ -179,26 +173,17 @@ impl Driver {
                     let _ = self.writer.send(writer::Job::Purge);
                 }
             }
-            Input::SnapshotMade(index, name) => {
-                self.snapshot_asked = false;
-                self.node.mut_store().offer_snapshot(index, name);
-            }
-            Input::SnapshotGone => {
-                self.snapshot_asked = false;
-                self.node.mut_store().withdraw_snapshot();
-            }
+            Input::SnapshotMade(index, name) => self.snapshots.made(self.node.mut_store(), index, name),
+            Input::SnapshotGone => self.snapshots.gone(self.node.mut_store()),
             Input::SnapshotFetched(fetched) => {
-                if let Some(message) = self.fetching.take().filter(|_| fetched) {
+                if let Some(message) = self.snapshots.end_fetch().filter(|_| fetched) {
                     let _ = self.node.step(message);
                     // Installed before another can be fetched over it.
                     self.rounds()?;
                 }
-                let term = self.node.raft.term;
-                if let Some(message) = self.offered.take().filter(|offer| offer.term >= term) {
-                    self.fetch(message);
-                }
+                self.snapshots.fetch_next(&mut self.node, &*self.host);
             }
-            Input::SnapshotRefused(member) => self.snapshot_failed(member),
+            Input::SnapshotRefused(member) => self.snapshots.failed(&mut self.node, member),
             Input::Applied => self.applier.done(self.node.store())?,
             Input::Written(number, last_index) => {
                 self.rounds.written(number);
@@ -260,7 +245,7 @@ impl Driver {
         }
         match message.get_msg_type() {
             MessageType::MsgSnapshot => {
-                self.fetch(message);
+                self.snapshots.fetch(&mut self.node, &*self.host, message);
                 return Ok(());
             }
             // Drop it as if lost. Each heartbeat response lets the leader send beyond its in-flight limit.
@@ -302,17 +287,13 @@ impl Driver {
             if member & u64::from(u32::MAX) == node {
                 self.rest.wake(&self.node);
                 self.node.report_unreachable(member);
-                self.snapshot_failed(member);
+                self.snapshots.failed(&mut self.node, member);
             }
         }
     }
 
     fn send(&mut self, messages: Vec<Message>) {
-        for message in &messages {
-            if message.get_msg_type() == MessageType::MsgSnapshot {
-                self.snapshots_sent.insert(message.to, Instant::now());
-            }
-        }
+        self.snapshots.note_sent(&messages);
         send_all(&*self.host, messages);
     }
 
@@ -506,7 +487,7 @@ impl Driver {
         if standing != self.standing {
             self.standing = standing;
             if !standing.leads {
-                self.snapshots_sent.clear();
+                self.snapshots.forget_sent();
             }
             self.publish();
             self.host.standing_changed(standing);

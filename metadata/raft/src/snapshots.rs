@@ -1,53 +1,102 @@
 //! Snapshot transfers: those offered to this member, and those it offers as leader.
 
-use std::time::Duration;
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
 
-use raft::eraftpb::Message;
-use raft::SnapshotStatus;
+use raft::eraftpb::{Message, MessageType};
+use raft::{RawNode, SnapshotStatus};
 
-use crate::driver::Driver;
+use crate::host::Host;
+use crate::store::Store;
 
 /// A follower is offered another snapshot if it has not responded to the last for this long.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(120);
 
-impl Driver {
+#[derive(Default)]
+pub struct Snapshots {
+    /// Members that were sent a snapshot, and when.
+    sent: HashMap<u64, Instant>,
+    /// The message whose snapshot is being fetched.
+    fetching: Option<Message>,
+    /// The last snapshot offer that arrived meanwhile. Its sender awaits a response, and may be another leader.
+    offered: Option<Message>,
+    /// The host is making a snapshot.
+    asked: bool,
+}
+
+impl Snapshots {
     /// Fetches the files first. Raft sees the snapshot message once they have arrived.
-    pub fn fetch(&mut self, message: Message) {
+    pub fn fetch(&mut self, node: &mut RawNode<Store>, host: &dyn Host, message: Message) {
         let metadata = message.get_snapshot().get_metadata();
         if self.fetching.is_some() {
             self.offered = Some(message);
             return;
         }
-        if metadata.index <= self.node.raft.raft_log.committed {
+        if metadata.index <= node.raft.raft_log.committed {
             // Committed entries need no snapshot. Raft reports that to the leader.
-            let _ = self.node.step(message);
+            let _ = node.step(message);
             return;
         }
         let (from, index) = (message.from, metadata.index);
         let name = message.get_snapshot().data.clone();
         self.fetching = Some(message);
-        self.host.snapshot_offered(from, index, &name);
+        host.snapshot_offered(from, index, &name);
     }
 
-    pub fn snapshot_failed(&mut self, member: u64) {
-        if self.snapshots_sent.remove(&member).is_some() {
-            self.node.report_snapshot(member, SnapshotStatus::Failure);
+    /// Returns the message whose snapshot was being fetched.
+    pub fn end_fetch(&mut self) -> Option<Message> {
+        self.fetching.take()
+    }
+
+    /// Continues with the offer that arrived during the last fetch, unless its term has ended.
+    pub fn fetch_next(&mut self, node: &mut RawNode<Store>, host: &dyn Host) {
+        let term = node.raft.term;
+        if let Some(message) = self.offered.take().filter(|offer| offer.term >= term) {
+            self.fetch(node, host, message);
         }
     }
 
-    pub fn look_at_snapshots(&mut self) {
+    pub fn made(&mut self, store: &mut Store, index: u64, name: Vec<u8>) {
+        self.asked = false;
+        store.offer_snapshot(index, name);
+    }
+
+    pub fn gone(&mut self, store: &mut Store) {
+        self.asked = false;
+        store.withdraw_snapshot();
+    }
+
+    pub fn note_sent(&mut self, messages: &[Message]) {
+        for message in messages {
+            if message.get_msg_type() == MessageType::MsgSnapshot {
+                self.sent.insert(message.to, Instant::now());
+            }
+        }
+    }
+
+    pub fn forget_sent(&mut self) {
+        self.sent.clear();
+    }
+
+    pub fn failed(&mut self, node: &mut RawNode<Store>, member: u64) {
+        if self.sent.remove(&member).is_some() {
+            node.report_snapshot(member, SnapshotStatus::Failure);
+        }
+    }
+
+    pub fn poll(&mut self, node: &mut RawNode<Store>, host: &dyn Host) {
         let late: Vec<u64> = self
-            .snapshots_sent
+            .sent
             .iter()
             .filter(|(_, sent)| sent.elapsed() > SNAPSHOT_PATIENCE)
             .map(|(member, _)| *member)
             .collect();
         for member in late {
-            self.snapshot_failed(member);
+            self.failed(node, member);
         }
-        if self.node.store().snapshot_wanted.get() && !self.snapshot_asked {
-            self.snapshot_asked = true;
-            self.host.snapshot_wanted();
+        if node.store().snapshot_wanted.get() && !self.asked {
+            self.asked = true;
+            host.snapshot_wanted();
         }
     }
 }
