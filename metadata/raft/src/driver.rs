@@ -14,13 +14,13 @@ use crate::change::{key, Change};
 use crate::copy::panic_text;
 use crate::host::{Host, Standing};
 use crate::rest::Rest;
-use crate::rounds::Rounds;
+use crate::rounds::{has_too_much_to_write, Rounds};
 use crate::snapshots::Snapshots;
-use crate::status::Status;
+use crate::status::{self, Status};
 use crate::store::{history_of, Store};
 use crate::told::Waiting;
 use crate::writer::{send_all, Round};
-use crate::{applier, writer};
+use crate::{applier, reads, writer};
 
 pub enum Input {
     Propose(Vec<Bytes>),
@@ -65,8 +65,6 @@ pub struct Driver {
     pub start: u64,
     pub rounds: Rounds,
     pub rest: Rest,
-    /// When leadership was last offered to another, because the drives here are behind.
-    pub offered_to_lead: Option<Instant>,
     pub standing: Standing,
     pub snapshots: Snapshots,
     /// Proposed together, so that they travel together.
@@ -120,7 +118,7 @@ impl Driver {
                 }
             }
             self.propose();
-            self.thin_read_heartbeats();
+            reads::thin_heartbeats(&mut self.node);
             let now = Instant::now();
             if now >= next_tick {
                 // Skip missed ticks, so that a long pause does not trigger an election.
@@ -131,12 +129,12 @@ impl Driver {
                     self.node.tick();
                 }
                 self.snapshots.poll(&mut self.node, &*self.host);
-                self.look_at_drives();
+                self.rounds.transfer_if_lagging(&mut self.node);
                 self.host.tick();
                 self.publish();
                 self.commit_is_due = true;
             }
-            self.tell_committed();
+            self.waiting.tell_committed(&mut self.node);
             self.rounds()?;
             self.tell_standing();
         }
@@ -249,7 +247,7 @@ impl Driver {
                 return Ok(());
             }
             // Drop it as if lost. Each heartbeat response lets the leader send beyond its in-flight limit.
-            MessageType::MsgAppend if !message.entries.is_empty() && self.has_too_much_to_write() => return Ok(()),
+            MessageType::MsgAppend if !message.entries.is_empty() && has_too_much_to_write(&self.node) => return Ok(()),
             // The proposer retries when it learns of the new leader. If it has stopped since, or rejoined as another
             // member, newer writes may already have been acknowledged.
             MessageType::MsgPropose
@@ -270,7 +268,7 @@ impl Driver {
         let (kind, from) = (message.get_msg_type(), message.from);
         let last = self.node.raft.raft_log.last_index();
         let _ = self.node.step(message);
-        self.note_waiting(kind, from, last);
+        self.waiting.note(&self.node, kind, from, last);
         Ok(())
     }
 
@@ -298,9 +296,9 @@ impl Driver {
     }
 
     fn rounds(&mut self) -> Result<(), String> {
-        self.drop_late_answers();
+        self.rounds.drop_late_answers(&mut self.node);
         self.rest.announce(&mut self.node, &self.rounds);
-        self.send_reads_early();
+        reads::send_early(&mut self.node, &*self.host, &self.rounds, self.tick);
         while self.node.has_ready() {
             self.round()?;
         }
@@ -476,6 +474,10 @@ impl Driver {
             return 0;
         }
         raft.leader_id
+    }
+
+    fn publish(&self) {
+        status::publish(&self.status, &self.node, self.standing);
     }
 
     fn tell_standing(&mut self) {

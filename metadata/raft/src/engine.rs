@@ -248,7 +248,6 @@ impl Engine {
                 start,
                 rounds: Rounds::default(),
                 rest,
-                offered_to_lead: None,
                 standing: Standing::default(),
                 snapshots: Default::default(),
                 proposals: Vec::new(),

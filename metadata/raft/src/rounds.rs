@@ -4,10 +4,9 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use raft::eraftpb::MessageType;
-use raft::StateRole;
+use raft::{RawNode, StateRole};
 
-use crate::driver::Driver;
-use crate::store::UNWRITTEN_BYTES_MAX;
+use crate::store::{Store, UNWRITTEN_BYTES_MAX};
 
 /// How far a leader's drives may lag. It accepts proposals until the backlog is too large, and proposers time out after
 /// ten seconds.
@@ -27,6 +26,8 @@ pub struct Rounds {
     pub new_term: u64,
     /// The submission time of each unwritten round.
     under_way: VecDeque<(u64, Instant)>,
+    /// When leadership was last offered to another, because the drives here are behind.
+    offered_to_lead: Option<Instant>,
 }
 
 impl Rounds {
@@ -48,31 +49,24 @@ impl Rounds {
             .front()
             .map_or(Duration::ZERO, |(_, given)| given.elapsed())
     }
-}
-
-impl Driver {
-    pub fn has_too_much_to_write(&self) -> bool {
-        let taken = self.node.raft.raft_log.unstable.entries_size;
-        taken + self.node.store().unwritten_bytes() > UNWRITTEN_BYTES_MAX
-    }
 
     /// Like all follower messages, heartbeat responses wait for the drives, so they accumulate. Raft treats dropped
     /// ones as lost.
-    pub fn drop_late_answers(&mut self) {
-        if self.rounds.under_way.len() > UNDER_WAY_MAX {
-            let messages = &mut self.node.raft.msgs;
+    pub fn drop_late_answers(&self, node: &mut RawNode<Store>) {
+        if self.under_way.len() > UNDER_WAY_MAX {
+            let messages = &mut node.raft.msgs;
             messages.retain(|message| message.get_msg_type() != MessageType::MsgHeartbeatResponse);
         }
     }
 
     /// A leader with slow or hung drives transfers leadership to a voter that has persisted more.
-    pub fn look_at_drives(&mut self) {
-        let raft = &self.node.raft;
+    pub fn transfer_if_lagging(&mut self, node: &mut RawNode<Store>) {
+        let raft = &node.raft;
         let offered = self.offered_to_lead.is_some_and(|at| at.elapsed() < LEADER_LAG_MAX);
-        if raft.state != StateRole::Leader || offered || self.rounds.waiting() < LEADER_LAG_MAX {
+        if raft.state != StateRole::Leader || offered || self.waiting() < LEADER_LAG_MAX {
             return;
         }
-        let voters = &self.node.store().members.voters;
+        let voters = &node.store().members.voters;
         let others = voters.iter().filter(|id| **id != raft.id);
         let there = others.filter_map(|id| Some((raft.prs().get(*id).filter(|it| it.recent_active)?.matched, *id)));
         let there: Vec<_> = there.collect();
@@ -83,7 +77,12 @@ impl Driver {
         let ahead = there.into_iter().max().filter(|it| it.0 > raft.raft_log.persisted);
         if let Some((_, id)) = ahead {
             self.offered_to_lead = Some(Instant::now());
-            self.node.transfer_leader(id);
+            node.transfer_leader(id);
         }
     }
+}
+
+pub fn has_too_much_to_write(node: &RawNode<Store>) -> bool {
+    let taken = node.raft.raft_log.unstable.entries_size;
+    taken + node.store().unwritten_bytes() > UNWRITTEN_BYTES_MAX
 }

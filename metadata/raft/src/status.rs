@@ -1,8 +1,9 @@
 //! The log's status, published for other threads.
 
+use std::sync::Mutex;
+
 use raft::{ProgressState, RawNode, StateRole};
 
-use crate::driver::Driver;
 use crate::host::Standing;
 use crate::store::Store;
 
@@ -51,17 +52,15 @@ fn member_list(node: &RawNode<Store>) -> Vec<Member> {
     all
 }
 
-impl Driver {
-    pub fn publish(&mut self) {
-        let members = member_list(&self.node);
-        let mut status = self.status.lock().unwrap_or_else(|e| e.into_inner());
-        status.standing = Standing {
-            term: self.node.raft.term,
-            ..self.standing
-        };
-        status.committed = self.node.raft.raft_log.committed;
-        status.first = self.node.store().first();
-        status.last = self.node.store().last();
-        status.members = members;
-    }
+pub fn publish(status: &Mutex<Status>, node: &RawNode<Store>, standing: Standing) {
+    let members = member_list(node);
+    let mut status = status.lock().unwrap_or_else(|e| e.into_inner());
+    status.standing = Standing {
+        term: node.raft.term,
+        ..standing
+    };
+    status.committed = node.raft.raft_log.committed;
+    status.first = node.store().first();
+    status.last = node.store().last();
+    status.members = members;
 }

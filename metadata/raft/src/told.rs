@@ -4,27 +4,23 @@
 use std::collections::HashMap;
 
 use raft::eraftpb::{Message, MessageType};
-use raft::StateRole;
+use raft::{RawNode, StateRole};
 
-use crate::driver::Driver;
+use crate::store::Store;
 
 /// Members that wait: for which entries, from the first to the last.
 #[derive(Default)]
 pub struct Waiting(HashMap<u64, (u64, u64)>);
 
 impl Waiting {
-    pub fn add(&mut self, member: u64, first: u64, last: u64) {
+    fn add(&mut self, member: u64, first: u64, last: u64) {
         let entries = self.0.entry(member).or_insert((first, last));
         entries.0 = entries.0.min(first);
         entries.1 = entries.1.max(last);
     }
 
-    pub fn clear(&mut self) {
-        self.0.clear();
-    }
-
     /// The members that await an entry that is now committed. They keep waiting for later entries.
-    pub fn take_due(&mut self, committed: u64) -> Vec<u64> {
+    fn take_due(&mut self, committed: u64) -> Vec<u64> {
         let mut due = Vec::new();
         self.0.retain(|member, (first, last)| {
             if *first <= committed {
@@ -35,34 +31,32 @@ impl Waiting {
         });
         due
     }
-}
 
-impl Driver {
     /// `last`: the last entry before the message was taken.
-    pub fn note_waiting(&mut self, kind: MessageType, from: u64, last: u64) {
-        let log = &self.node.raft.raft_log;
-        if from == self.node.raft.id {
+    pub fn note(&mut self, node: &RawNode<Store>, kind: MessageType, from: u64, last: u64) {
+        let log = &node.raft.raft_log;
+        if from == node.raft.id {
             return; // Its own, back from a leader that was.
         }
         match kind {
-            MessageType::MsgPropose if log.last_index() > last => self.waiting.add(from, last + 1, log.last_index()),
+            MessageType::MsgPropose if log.last_index() > last => self.add(from, last + 1, log.last_index()),
             MessageType::MsgReadIndex => {
-                let known = self.node.raft.prs().get(from).map(|progress| progress.committed_index);
+                let known = node.raft.prs().get(from).map(|progress| progress.committed_index);
                 if known.is_some_and(|known| known < log.committed) {
-                    self.waiting.add(from, log.committed, log.committed);
+                    self.add(from, log.committed, log.committed);
                 }
             }
             _ => {}
         }
     }
 
-    pub fn tell_committed(&mut self) {
-        let raft = &mut self.node.raft;
+    pub fn tell_committed(&mut self, node: &mut RawNode<Store>) {
+        let raft = &mut node.raft;
         if raft.state != StateRole::Leader {
-            return self.waiting.clear();
+            return self.0.clear();
         }
         let committed = raft.raft_log.committed;
-        for member in self.waiting.take_due(committed) {
+        for member in self.take_due(committed) {
             // A queued append carries the commit index too.
             let says = |message: &Message| {
                 message.to == member && message.get_msg_type() == MessageType::MsgAppend && message.commit == committed
