@@ -263,13 +263,12 @@ Task<std::uint64_t> Mover::copy(std::shared_ptr<volume::DriveService> from, Copy
 /// An extent may have been freed and removed from its drives between the read and the append.
 Task<> Mover::forget_freed(const std::vector<Copy>& copies) {
   std::vector<ExtentId> extents;
-  for (const Copy& each : copies) {
-    if (extents.empty() || extents.back() != each.record.key.extent) extents.push_back(each.record.key.extent);
-  }
+  extents.reserve(copies.size());
+  for (const Copy& each : copies) extents.push_back(each.record.key.extent);
   CO_TRY_LET(const auto needed, co_await parts_.metadata.needed(extents));
-  for (const Copy& each : copies) {
-    const auto at = std::ranges::lower_bound(extents, each.record.key.extent) - extents.begin();
-    if (needed[static_cast<std::size_t>(at)]) continue;
+  for (std::size_t i = 0; i < copies.size(); ++i) {
+    if (needed[i]) continue;
+    const Copy& each = copies[i];
     if (metadata::has_pack_length(each.record.extent_bytes)) {
       CO_TRY_LET(const bool kept, co_await objects::packs_are_kept(parts_.metadata));
       if (kept) continue;
