@@ -18,8 +18,8 @@ namespace firn::server::health {
 namespace {
 
 constexpr std::string_view kNodeRemedy =
-    "Bring back the failed drives of node {}, and restart it. If they are lost, first mount empty ones, and move "
-    "'meta' aside on its other drives.";
+    "Bring back the failed drives of node {}, and restart it. "
+    "If they are lost, first mount empty ones, and move 'meta' aside on its other drives.";
 
 /// A drive that the operator has listed for metadata, and that the cluster map still has as a data drive.
 std::optional<DriveIndex> find_unrecorded_metadata_drive(const NodeServices& node) {
