@@ -17,6 +17,7 @@
 #include "firn/gateway/table_files.h"
 #include "firn/gateway/table_targets.h"
 #include "firn/iceberg/metadata_file.h"
+#include "firn/identity/grant_name.h"
 #include "firn/objects/names.h"
 #include "firn/policy/scoped_actions.h"
 #include "identity_request.h"
@@ -226,7 +227,7 @@ std::string describe_grant(const GrantTarget& target) {
 }
 
 std::string grant_policy_name(const GrantTarget& target) {
-  constexpr std::size_t kShownBytesMax = 80, kDigits = 12;
+  constexpr std::size_t kShownBytesMax = 80;
   const std::string whole = fmt::format("{}\n{}\n{}\n{}", target.bucket, fmt::join(target.levels, "\x1f"), target.table,
                                         target.prefix ? '/' + *target.prefix : std::string());
   std::string shown;
@@ -234,7 +235,7 @@ std::string grant_policy_name(const GrantTarget& target) {
     const bool is_plain = std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
     if (is_plain || !shown.ends_with('-')) shown += is_plain ? c : '-';
   }
-  return "grant-" + shown + to_hex(sha256(as_bytes(whole))).substr(0, kDigits);
+  return identity::grant_name(shown, to_hex(sha256(as_bytes(whole))));
 }
 
 json::object grant_document(const Grant& grant) {

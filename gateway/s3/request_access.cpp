@@ -7,6 +7,7 @@
 #include "firn/base/try.h"
 #include "firn/gateway/explain.h"
 #include "firn/identity/external.h"
+#include "firn/identity/grant_name.h"
 #include "firn/objects/store.h"
 #include "s3/access/access_settings.h"
 #include "s3/need_decision.h"
@@ -20,13 +21,7 @@ namespace {
 using identity::Decision;
 using Reason = identity::Decision::Reason;
 
-/// `firn grant` names its policy "grant-TARGET-DIGEST", with 12 hexadecimal digits.
-bool is_grant(const identity::NamedPolicy& policy) {
-  constexpr std::size_t kDigits = 12;
-  const std::string_view name = policy.name, digest = name.substr(name.rfind('-') + 1);
-  return name.starts_with("grant-") && digest.size() == kDigits &&
-         digest.find_first_not_of("0123456789abcdef") == std::string_view::npos;
-}
+bool is_grant(const identity::NamedPolicy& policy) { return identity::is_grant_name(policy.name); }
 
 struct ObjectAction {
   std::string_view action;
