@@ -1,5 +1,7 @@
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <boost/json/object.hpp>
 #include <cstdint>
 #include <functional>
@@ -45,6 +47,15 @@ struct Option {
 constexpr Option limiting(Option option) {
   option.is_limit = true;
   return option;
+}
+
+/// For commands that share a group of options.
+template <std::size_t... Sizes>
+constexpr auto join_options(const Option (&... groups)[Sizes]) {
+  std::array<Option, (Sizes + ...)> joined;
+  auto next = joined.begin();
+  ((next = std::ranges::copy(groups, next).out), ...);
+  return joined;
 }
 
 /// The option for the CA of another system, which each command used to name differently.

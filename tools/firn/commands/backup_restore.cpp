@@ -23,26 +23,16 @@ constexpr Option kRestoredBucket{"BUCKET", Kind::text, "", "The name that the bu
 constexpr Option kPointTime =
     limiting({"--at", Kind::text, "TIME", "Use the last point at or before this time. The default is the newest."});
 constexpr Option kReadBandwidth{"--bandwidth", Kind::bytes, "BYTES", "Read at most so many bytes a second."};
-constexpr Option kRunStatus{"--status", Kind::flag, "", "Show the progress or the report of the last run."};
-constexpr Option kRunCancel{"--cancel", Kind::flag, "", "Stop the running restore or verification."};
-
-constexpr Option kBackupVerifyOptions[]{
-    kRestoredBucket,
-    kPointTime,
-    {"--deep", Kind::flag, "", "Also read every object, and compare its checksum."},
-    kReadBandwidth,
-    kOtherBackupUrl,
-    kBackupTargetBucket,
-    kBackupRegion,
-    kBackupCredentials,
-    kBackupAuthorities,
-    kRoleOption,
-    kProxyOption,
-    kVirtualHostOption,
-    kRunStatus,
-    kRunCancel,
+constexpr Option kBackupRunOptions[]{
+    {"--status", Kind::flag, "", "Show the progress or the report of the last run."},
+    {"--cancel", Kind::flag, "", "Stop the running restore or verification."},
 };
-constexpr Option kBackupRestoreOptions[]{
+
+constexpr Option kVerifyOwnOptions[]{
+    kRestoredBucket, kPointTime,      {"--deep", Kind::flag, "", "Also read every object, and compare its checksum."},
+    kReadBandwidth,  kOtherBackupUrl,
+};
+constexpr Option kRestoreOwnOptions[]{
     kRestoredBucket,
     kPointTime,
     limiting({"--table", Kind::text, "NAMESPACE.TABLE", "Restore only this table or view."}),
@@ -52,16 +42,9 @@ constexpr Option kBackupRestoreOptions[]{
     {"--overwrite", Kind::flag, "", "Also replace the objects and tables that exist in another state."},
     kReadBandwidth,
     kOtherBackupUrl,
-    kBackupTargetBucket,
-    kBackupRegion,
-    kBackupCredentials,
-    kBackupAuthorities,
-    kRoleOption,
-    kProxyOption,
-    kVirtualHostOption,
-    kRunStatus,
-    kRunCancel,
 };
+constexpr auto kBackupVerifyOptions = join_options(kVerifyOwnOptions, kBackupTargetOptions, kBackupRunOptions);
+constexpr auto kBackupRestoreOptions = join_options(kRestoreOwnOptions, kBackupTargetOptions, kBackupRunOptions);
 
 object counts_of_run(const object& status) {
   const auto buckets = array_at(status, "buckets");

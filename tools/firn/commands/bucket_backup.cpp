@@ -31,34 +31,21 @@ constexpr std::chrono::seconds kBackupFailureGrace{20};
 
 constexpr Option kBackedUpBucket{"BUCKET", Kind::text, "", "The bucket at this Firn.", true};
 
-constexpr Option kBackupAddOptions[]{
+constexpr Option kBackupAddArguments[]{
     kBackedUpBucket,
     {"--url", Kind::text, "URL", "The S3 endpoint of the other store.", true},
-    kBackupTargetBucket,
+};
+constexpr Option kBackupAddSettings[]{
     {"--keep", Kind::text, "DURATION", "How long a point stays, in whole days. The default is 30d."},
     {"--interval", Kind::text, "DURATION", "The time between two points of a busy bucket. The default is 5m."},
     {"--wait", Kind::flag, "", "Show the progress, and return when a point has all earlier changes."},
     {"--bandwidth", Kind::bytes, "BYTES", "Send at most so many bytes a second."},
     {"--kms-key", Kind::text, "KEY", "The other store's key for SSE-KMS objects. The default is its default key."},
-    kBackupRegion,
-    kBackupCredentials,
-    kBackupAuthorities,
-    kRoleOption,
-    kProxyOption,
-    kVirtualHostOption,
     {"--replace", Kind::flag, "", "Change the target, or continue a backup that the target holds already."},
 };
-constexpr Option kBackupListOptions[]{
-    {"BUCKET", Kind::text, "", "List all points of this bucket."},
-    kOtherBackupUrl,
-    kBackupTargetBucket,
-    kBackupRegion,
-    kBackupCredentials,
-    kBackupAuthorities,
-    kRoleOption,
-    kProxyOption,
-    kVirtualHostOption,
-};
+constexpr auto kBackupAddOptions = join_options(kBackupAddArguments, kBackupTargetOptions, kBackupAddSettings);
+constexpr Option kBackupListArguments[]{{"BUCKET", Kind::text, "", "List all points of this bucket."}, kOtherBackupUrl};
+constexpr auto kBackupListOptions = join_options(kBackupListArguments, kBackupTargetOptions);
 constexpr Option kBackupRemoveOptions[]{kBackedUpBucket};
 
 /// 0 if the option is not given. A bare number could be meant in any unit.
@@ -217,14 +204,14 @@ Result<std::string> backup_path(const Arguments& arguments) {
 
 Result<object> backup_target_body(const Arguments& arguments, const Environment& environment) {
   if (arguments.text("--url").empty()) {
-    for (const Option& option :
-         {kBackupTargetBucket, kBackupRegion, kBackupCredentials, kBackupAuthorities, kRoleOption, kProxyOption}) {
-      if (!arguments.text(option.name).empty()) return usage(fmt::format("{} needs --url", option.name));
+    for (const Option& option : kBackupTargetOptions) {
+      const bool is_given = arguments.flag(option.name) || !arguments.text(option.name).empty();
+      if (is_given) return usage(fmt::format("{} needs --url", option.name));
     }
     return object();
   }
   TRY_LET(object body, remote_store_body(arguments, environment, "the other store's credentials"));
-  body["bucket"] = arguments.text(kBackupTargetBucket.name);
+  body["bucket"] = arguments.text("--bucket");
   return body;
 }
 

@@ -10,13 +10,17 @@
 
 namespace firn::cli {
 
-inline constexpr Option kBackupTargetBucket{"--bucket", Option::Kind::text, "BUCKET",
-                                            "The bucket at the other store. The default is the same name."};
-inline constexpr Option kBackupRegion{"--region", Option::Kind::text, "REGION",
-                                      "Its region. The default is us-east-1."};
-inline constexpr Option kBackupCredentials{"--credentials-file", Option::Kind::existing_file, "FILE",
-                                           "Read the variables from this file's NAME=VALUE lines."};
-inline constexpr Option kBackupAuthorities = remote_ca_option("", "Trust only these PEM certificates for the store.");
+/// The options that describe the store at --url.
+inline constexpr Option kBackupTargetOptions[]{
+    {"--bucket", Option::Kind::text, "BUCKET", "The bucket at the other store. The default is the same name."},
+    {"--region", Option::Kind::text, "REGION", "Its region. The default is us-east-1."},
+    {"--credentials-file", Option::Kind::existing_file, "FILE",
+     "Read the variables from this file's NAME=VALUE lines."},
+    remote_ca_option("", "Trust only these PEM certificates for the store."),
+    kRoleOption,
+    kProxyOption,
+    kVirtualHostOption,
+};
 inline constexpr Option kOtherBackupUrl = limiting(
     {"--url", Option::Kind::text, "URL", "The S3 endpoint of the backup. The default is the bucket's own target."});
 
