@@ -37,7 +37,8 @@ Error refusal(const outbound::Response& answer, Errc code) {
   const bool parsed = document.load_buffer(answer.body.data(), answer.body.size());
   const auto root = document.select_node("/Error | /ErrorResponse/Error").node();
   if (!parsed || !root) return unexpected_status(answer.status);
-  return client_error(code, printable(root.child_value("Code")) + ": " + printable(root.child_value("Message")));
+  const std::string s3_code = printable(root.child_value("Code"));
+  return {.code = code, .detail = s3_code, .message = s3_code + ": " + printable(root.child_value("Message"))};
 }
 
 Result<boost::json::object> parse_answer(const outbound::Response& answer) {

@@ -82,6 +82,8 @@ Result<Credential> exchange_web_token(const HttpClient& http, const WebToken& we
 
 /// As AdminClient::call has them, and Errc::not_found for 404.
 Errc code_of_status(unsigned status);
+/// Whether the server rejected a request with this S3 error code. AdminClient keeps that code in `detail`.
+inline bool has_s3_code(const Error& failure, std::string_view s3_code) { return failure.detail == s3_code; }
 /// The error for a response that has none of Firn's formats.
 Error unexpected_status(unsigned status);
 

@@ -40,7 +40,9 @@ std::string_view Command::last_word() const { return parent().empty() ? name : n
 Error usage(std::string message) { return client_error(Errc::invalid_argument, std::move(message)); }
 
 Error followed_by(const Error& failure, const std::string& sentence) {
-  return client_error(failure.code, failure.message + (failure.message.ends_with('.') ? " " : ". ") + sentence);
+  Error longer = failure;
+  longer.message += (failure.message.ends_with('.') ? " " : ". ") + sentence;
+  return longer;
 }
 
 Result<Outcome> run(const Command& command, const Arguments& arguments, const Environment& environment) {

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <variant>
 
+#include "admin_client.h"
 #include "command.h"
 #include "command_line.h"
 #include "firn/base/log.h"
@@ -23,7 +24,7 @@ const char* advice_for(const Error& failure) {
     return "Check that firnd is running, or select a server with --endpoint.\n";
   if (failure.message.ends_with("wrong version number (SSL routines)"))
     return "The server does not use TLS: try http://.\n";
-  if (failure.message.starts_with("InvalidAccessKeyId") || failure.message.starts_with("SignatureDoesNotMatch")) {
+  if (cli::has_s3_code(failure, "InvalidAccessKeyId") || cli::has_s3_code(failure, "SignatureDoesNotMatch")) {
     return "Check the credential. 'firn --help' lists where it comes from.\n";
   }
   return "";

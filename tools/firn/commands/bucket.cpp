@@ -59,7 +59,7 @@ Result<object> request_bucket_create(const Arguments& arguments, const Environme
   outbound::UnsignedRequest create{.method = "PUT", .path = path, .headers = {{"if-none-match", "*"}}};
   if (locks) create.headers.emplace_back("x-amz-bucket-object-lock-enabled", "true");
   if (const auto created = server.call_s3(std::move(create)); !created) {
-    if (!created.error().message.starts_with("PreconditionFailed:")) return created.error();
+    if (!has_s3_code(created.error(), "PreconditionFailed")) return created.error();
     return client_error(Errc::already_exists, "bucket " + name + " already exists");
   }
   if (versions && !locks) {
@@ -152,7 +152,7 @@ Result<object> request_bucket_show(const Arguments& arguments, const Environment
         result["dialect"] = dialect.empty() ? "aws" : dialect;
         result["delta"] = response->header("x-firn-delta").empty() ? "off" : "protect";
       }
-    } else if (response.code() != Errc::not_found || response.error().message.starts_with("NoSuchBucket:")) {
+    } else if (response.code() != Errc::not_found || has_s3_code(response.error(), "NoSuchBucket")) {
       return response.error();
     }
     result[setting.member] = setting.read(document.document_element());

@@ -75,7 +75,7 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
   for (auto pause = 20ms;; pause = std::min(pause * 3 / 2, 250ms)) {
     auto step = server->call("POST", "site/switchover", parameters);
     if (!step && state.empty()) return step;
-    if (!step && step.error().message.starts_with("SiteConflict")) return unfinished(step.error().message, handed_over);
+    if (!step && has_s3_code(step.error(), "SiteConflict")) return unfinished(step.error().message, handed_over);
     if (outage.gives_up(step)) return unfinished(step.error().message, handed_over);
     if (step) state = text_at(*step, "state");
     if (state == "done") return step;

@@ -141,7 +141,7 @@ Result<object> request_support_bundle(const Arguments& arguments, const Environm
   // This names the other nodes without needing a metadata leader. A server that rejects it may still give the rest.
   const auto jobs = server.call("GET", "jobs", {});
   const bool is_rejected = jobs.code() == Errc::invalid_request || jobs.code() == Errc::slow_down ||
-                           (!jobs && jobs.error().message.starts_with("AccessDenied"));
+                           (!jobs && has_s3_code(jobs.error(), "AccessDenied"));
   if (!jobs && !is_rejected) return jobs.error();
   std::vector<std::pair<std::string, AdminClient>> nodes;
   nodes.emplace_back(own_folder(jobs.value_or({})), server);
