@@ -164,7 +164,7 @@ def test_the_settings_are_those_of_the_manual_and_of_the_engine_tests(store, ope
     assert run_python("\n".join(vended["PyIceberg"]), user)["table"].scan().to_arrow() == rows
 
     press(page, page.get_by_role("checkbox"), key="Space")
-    keyed = code_of_engines(page, ["PyIceberg", "Spark", "Trino"])
+    keyed = code_of_engines(page, ["PyIceberg", "Spark", "Trino", "Flink"])
     assert user.secret_key not in str([vended, keyed]) and user.access_key not in str([vended, keyed])
     assert run_python("\n".join(keyed["PyIceberg"]), store)["table"].scan().to_arrow() == rows
     settings = {engine: with_key(code, store) for engine, (code, _) in (vended | keyed).items()}

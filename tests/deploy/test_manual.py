@@ -94,18 +94,14 @@ def test_links_lead_to_files_and_headings():
             if not target.exists() or (fragment and fragment not in anchors_of(target))] == []
 
 
-@pytest.mark.parametrize("engine, marker", [("Spark", "spark.sql.catalog.lake.type=rest"),
-                                            ("Trino", "iceberg.catalog.type=rest\niceberg.rest-catalog.")])
-def test_every_page_connects_an_engine_to_the_catalog_in_the_same_way(engine, marker):
-    def settings(text):
-        lines = re.sub(r"\w+_(KEY|SECRET)\b", r"\1", text).splitlines()
-        return [line for line in lines if not line.startswith(("spark.jars.", "spark.sql.extensions"))]
-
-    reference = blocks_of((DOCS / "tables" / "engines.md").read_text().partition(f"\n## {engine}\n")[2])[0].text
-    copies = [(page.name, block.text) for page in PAGES for block in blocks_of(page.read_text())
-              if marker in block.text and "/_iceberg" in block.text]
-    assert len(copies) > 1
-    assert [name for name, text in copies if settings(text) != settings(reference)] == []
+@pytest.mark.parametrize("marker", ["spark.sql.catalog.lake.type=rest", "iceberg.rest-catalog.uri=",
+                                    "'catalog-type' = 'rest'", "iceberg.catalog.uri=", "TYPE iceberg",
+                                    "DataLakeCatalog("],
+                         ids=["Spark", "Trino", "Flink", "Kafka Connect", "DuckDB", "ClickHouse"])
+def test_one_page_connects_an_engine_to_the_catalog(marker):
+    pages = [page for page in PAGES for block in blocks_of(page.read_text())
+             if marker in block.text and "/_iceberg" in block.text]
+    assert pages == [DOCS / "tables" / "engines.md"]
 
 
 def test_every_example_names_its_endpoint_or_follows_the_set_up():

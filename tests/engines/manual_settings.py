@@ -37,10 +37,14 @@ class ManualSettings:
                   ".lake": f".{self.name}", " lake": f" {self.name}", "'ca.crt'": f"'{self.server.ca_file}'"}
         return re.sub("|".join(map(re.escape, values)), lambda found: values[found[0]], text)
 
+    def spark_catalog(self) -> dict[str, str]:
+        """Spark's settings without the jars and the extension."""
+        return {name: value for name, value in parse_properties(self.block("Spark")).items()
+                if name.startswith(SPARK_CATALOG.removesuffix("lake"))}
+
     def connect_spark(self, spark: Any) -> None:
-        for name, value in parse_properties(self.block("Spark")).items():
-            if name.startswith(SPARK_CATALOG.removesuffix("lake")):
-                spark.session.conf.set(name, value)
+        for name, value in self.spark_catalog().items():
+            spark.session.conf.set(name, value)
 
     def connect_trino(self, trino: Any, more: Mapping[str, str] | None = None) -> None:
         properties = parse_properties(self.block("Trino")) | dict(more or {})

@@ -7,6 +7,7 @@ import shlex
 import shutil
 from collections.abc import Iterator
 
+from engines.manual_settings import ManualSettings
 from harness.firn import Firn
 from harness.identities import Identity
 from harness.manual import DOCS, blocks_of
@@ -48,6 +49,11 @@ class PipelinePage:
 
     def user(self, name: str) -> Identity:
         return Identity(self.server, *(self.replacements[f"{name.upper()}_{part}"] for part in ("KEY", "SECRET")))
+
+    def engine_settings(self, user: str, catalog: str = "lake") -> ManualSettings:
+        """Those of docs/tables/engines.md, to which the page links, with the key of one of its users."""
+        identity = self.user(user)
+        return ManualSettings(self.server, identity.access_key, identity.secret_key, "lake", catalog)
 
 
 @contextlib.contextmanager

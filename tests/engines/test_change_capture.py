@@ -14,6 +14,7 @@ import pytest
 
 from engines.flink_sql import FlinkSql
 from engines.kafka_connect import KafkaConnect
+from engines.manual_settings import statements
 from engines.pipeline_page import FIRND_ENVIRONMENT, PipelinePage
 from engines.postgres_server import PostgresServer
 from engines.superset_server import SupersetServer
@@ -54,13 +55,12 @@ class Pipeline:
 
         flink = self.flink.environment({"restart-strategy.type": None} | self.page.properties("Flink"))
         *definitions, job = self.page.statements("Flink")
-        for statement in definitions:
+        for statement in statements(self.page.engine_settings("flink").block("Flink")) + definitions:
             flink.executeSql(statement)
         self.wait_until(lambda: self.kafka.has_topic("shop.public.orders"))
         self.job_result = flink.executeSql(job).getJobClient().get().getJobExecutionResult()
 
-        properties = self.page.properties("Trino")
-        self.trino.add_catalog(CATALOG, properties.pop("connector.name"), properties)
+        self.page.engine_settings("trino", CATALOG).connect_trino(self.trino)
 
     def wait_until(self, condition):
         def poll():

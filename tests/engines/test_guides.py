@@ -86,10 +86,10 @@ def test_stream_with_flink(store, flink_sql, tmp_path):
         guide.run("Start the stream", count=1)
         guide.take("Start the stream", "python")  # Flink takes this program's place.
         key = json.loads((tmp_path / "stream.json").read_text())
-        use_key(guide, key["access_key"], key["secret_key"])
+        catalog = ManualSettings(store, key["access_key"], key["secret_key"], "lake", "lake").block("Flink")
 
         flink = flink_sql.environment(parse_properties(guide.take("With Flink", "properties")))
-        results = [flink.executeSql(statement) for statement in statements(guide.take("With Flink", "sql"))]
+        results = [flink.executeSql(statement) for statement in statements(catalog + guide.take("With Flink", "sql"))]
         job = results[-1].getJobClient().get()
         ended = job.getJobExecutionResult()
 

@@ -79,7 +79,7 @@ def spark(page, tmp_path_factory):
         paths = [*jars.fetch(SPARK_JARS), *class_path.resolve(DELTA)]
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             started = pool.submit(metastore.start, page.properties("Metastore"), page.block("Metastore", "xml"))
-            connect.start(paths, page.properties("Spark") | page.properties("Spark Connect"))
+            connect.start(paths, page.properties("Spark") | page.engine_settings("spark").spark_catalog())
             started.result()
         connect.query("create database db")
         yield connect

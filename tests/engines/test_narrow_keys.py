@@ -85,7 +85,7 @@ def connect(request, production, lake, tmp_path):
     def start(kind, level="write", target="db", policy=None, trino_properties=None):
         user = make_user(production.administrator, policy)
         production.grant(level, f"{warehouse}/{target}", user)
-        if kind in ("Flink", "ClickHouse"):
+        if kind == "ClickHouse":
             production.grant("write", f"s3://{warehouse}/db/", user)
         settings = ManualSettings(production.administrator, user.access_key, user.secret_key, warehouse,
                                   user.name.replace("-", "_"))
@@ -246,8 +246,9 @@ def test_a_deny_closes_a_table_within_the_grant(connect, lake, kind, action):
     engine = connect(kind, policy=deny(f"s3tables:{action}", closed))
 
     assert engine.read("db.cities") == CITIES
-    # Without the right to its data, the catalog loads a table but vends nothing. These two engines have no S3 key.
-    expected = "Unable to load credentials" if action == "GetTableData" and kind in ("Spark", "Trino") else FORBIDDEN
+    # Without the right to its data, the catalog loads a table but vends nothing. These engines have no S3 key.
+    has_no_credentials = action == "GetTableData" and kind in ("Spark", "Trino", "Flink")
+    expected = "Unable to load credentials" if has_no_credentials else FORBIDDEN
     assert re.search(expected, error := engine.error(f"select * from {engine.table('db.closed')}")), error
 
 
