@@ -27,6 +27,7 @@ const S3_KEYS: Pairs = [
   ["s3.access-key-id", "KEY"],
   ["s3.secret-access-key", "SECRET"],
 ];
+const VENDED: Pairs = [[DELEGATION, "vended-credentials"]];
 const SPARK_JARS = [
   "org.apache.iceberg:iceberg-spark-runtime-3.5_2.12:1.10.0",
   "org.apache.iceberg:iceberg-aws-bundle:1.10.0",
@@ -97,7 +98,7 @@ const spark: Engine = {
   instructions: () => "Add this to conf/spark-defaults.conf. The jars are those for Spark 3.5.",
   settings(connection) {
     const prefix = `spark.sql.catalog.${alias(connection)}`;
-    const access: Pairs = connection.s3Keys ? S3_KEYS : [[DELEGATION, "vended-credentials"]];
+    const access = connection.s3Keys ? S3_KEYS : VENDED;
     const pairs: Pairs = [["type", "rest"], ...restProperties(connection), ...access, ["cache-enabled", "false"]];
     return propertiesFile([
       ["spark.jars.packages", SPARK_JARS.join(",")],
@@ -139,7 +140,7 @@ const trino: Engine = {
 
 const flink: Engine = {
   name: "Flink",
-  canVend: false,
+  canVend: true,
   instructions: () =>
     "Run this in Flink SQL. Flink needs the jars iceberg-flink-runtime and iceberg-aws-bundle, and Hadoop's client.",
   settings(connection) {
@@ -148,7 +149,7 @@ const flink: Engine = {
       ["type", "iceberg"],
       ["catalog-type", "rest"],
       ...restProperties(connection),
-      ...S3_KEYS,
+      ...(connection.s3Keys ? S3_KEYS : VENDED),
       ...onlyIf(parents.length > 0, ["base-namespace", parents.join(".")]),
     ];
     const options = pairs.map((pair) => `\n  ${pair.map(sqlString).join(" = ")}`);
