@@ -1,6 +1,5 @@
 """Downloads of the engine tests. They are cached outside the checkout, so that every clone on a machine shares them."""
 
-import asyncio
 import contextlib
 import functools
 import hashlib
@@ -14,6 +13,7 @@ import tempfile
 
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache") / "firn"
 REQUIREMENTS = pathlib.Path(__file__).with_name("requirements.txt")
+CONDA_INSTALL = pathlib.Path(__file__).resolve().parents[2] / "tools" / "dev" / "conda_install.py"
 PIP_INSTALL = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--retries", "5",
                "--use-pep517", "--cache-dir", CACHE / "pip"]
 
@@ -68,14 +68,11 @@ def java(version):
     prefix = CACHE / f"openjdk-{version}"
     if not prefix.exists():
         with staged(prefix) as staging:
-            asyncio.run(install_from_conda_forge(f"openjdk={version}", staging))
+            install_from_conda_forge(f"openjdk={version}", staging)
     return prefix / "bin" / "java"
 
 
-async def install_from_conda_forge(package, prefix):
+def install_from_conda_forge(package, prefix):
     """Uses conda's rattler library, because Debian 12 has no conda client."""
     install_python_packages()
-    import rattler
-
-    records = await rattler.solve(["conda-forge"], [package], virtual_packages=rattler.VirtualPackage.detect())
-    await rattler.install(records, prefix, show_progress=False)
+    subprocess.run([sys.executable, CONDA_INSTALL, package, prefix], check=True)

@@ -1,6 +1,5 @@
 """conda-forge's PostgreSQL on the loopback interface, with `psql` as its client."""
 
-import asyncio
 import os
 import pathlib
 import shutil
@@ -33,7 +32,7 @@ class PostgresServer:
 
     def install(self) -> None:
         if not self.programs.exists():
-            asyncio.run(downloads.install_from_conda_forge(PACKAGE, self.programs.parent))
+            downloads.install_from_conda_forge(PACKAGE, self.programs.parent)
 
     def start(self, settings: str) -> None:
         """`settings` are lines for postgresql.conf."""

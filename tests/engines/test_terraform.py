@@ -1,6 +1,5 @@
 """Terraform's AWS provider, run by OpenTofu, manages a bucket and identities."""
 
-import asyncio
 import base64
 import http.server
 import json
@@ -27,7 +26,7 @@ def install(package, version):
     prefix = downloads.CACHE / f"{package}-{version}"
     if not prefix.exists():
         with downloads.staged(prefix) as staging:
-            asyncio.run(downloads.install_from_conda_forge(f"{package}={version}", staging))
+            downloads.install_from_conda_forge(f"{package}={version}", staging)
     return prefix
 
 
