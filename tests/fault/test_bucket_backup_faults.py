@@ -17,17 +17,11 @@ from harness.catalog import Rest
 from harness.fast_clock import FastClock
 from harness.identities import make_user
 from harness.imports import with_body
-from harness.server import FirnServer
 from harness.sites import eventually
 from harness.table_writer import TableWriter
 from harness.tier_proxy import TierProxy, s3_error
 
-source, remote = replication_stores.source, replication_stores.remote
-
-
-@pytest.fixture(scope="module")
-def empty(tmp_path_factory):
-    yield from replication_stores.running(FirnServer(tmp_path_factory.mktemp("empty")))
+source, remote, empty = replication_stores.source, replication_stores.remote, replication_stores.empty
 
 
 def delete_for_good(backup, prefix):

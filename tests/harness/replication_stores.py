@@ -37,6 +37,12 @@ def minio(tmp_path_factory):
     yield from running(tiers.remote_store("minio", tmp_path_factory.mktemp("minio")))
 
 
+@pytest.fixture(scope="module")
+def empty(tmp_path_factory):
+    """The server into which a backup is restored."""
+    yield from running(FirnServer(tmp_path_factory.mktemp("empty")))
+
+
 @pytest.fixture(params=["remote", pytest.param("minio", marks=pytest.mark.engines)])
 def any_store(request):
     return request.getfixturevalue(request.param)

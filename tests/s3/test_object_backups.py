@@ -9,16 +9,11 @@ from harness import encryption, health, replication_stores, tiers
 from harness.bucket_backups import OWN, Backup, expiry, failures, keys_of, state_of, versions_of
 from harness.certificates import Authority
 from harness.cluster import tls_flags
-from harness.server import FirnServer
 from harness.sites import eventually
 
 source, remote, minio = replication_stores.source, replication_stores.remote, replication_stores.minio
+empty = replication_stores.empty
 MIB = 1 << 20
-
-
-@pytest.fixture(scope="module")
-def empty(tmp_path_factory):
-    yield from replication_stores.running(FirnServer(tmp_path_factory.mktemp("empty")))
 
 
 @pytest.fixture

@@ -7,18 +7,12 @@ import pytest
 from harness import replication_stores
 from harness.bucket_backups import Backup, failures, keys_of, versions_of
 from harness.catalog import Rest, table_path
-from harness.server import FirnServer
 from harness.table_reader import TableReader
 from harness.table_writer import TableWriter
 from harness.tier_proxy import TierProxy
 from harness.timed_table import AT, TimedTable
 
-source, remote = replication_stores.source, replication_stores.remote
-
-
-@pytest.fixture(scope="module")
-def empty(tmp_path_factory):
-    yield from replication_stores.running(FirnServer(tmp_path_factory.mktemp("empty")))
+source, remote, empty = replication_stores.source, replication_stores.remote, replication_stores.empty
 
 
 @pytest.fixture
