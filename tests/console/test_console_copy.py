@@ -54,6 +54,17 @@ def test_a_folder_with_odd_keys_is_renamed_copied_and_moved(console_server, open
     assert (objects_of(s3, bucket), objects_of(s3, other)) == (below("copies/new"), below("new") | {"older": b"6"})
 
 
+def test_a_move_to_another_bucket_keeps_the_website_redirect(console_server, open_console):
+    s3, bucket = make_bucket(console_server)
+    _, other = make_bucket(console_server)
+    s3.put_object(Bucket=bucket, Key="old.html", Body=b"moved", WebsiteRedirectLocation="/new.html")
+    page = open_console(console_server, f"/buckets/{bucket}")
+    begin(page, "Move", ["old.html"], To_bucket=other)
+    submit(page, "Move")
+    assert keys_of(s3, bucket) == []
+    assert s3.head_object(Bucket=other, Key="old.html").get("WebsiteRedirectLocation") == "/new.html"
+
+
 def test_the_trash_of_tables_is_not_renamed(console_server, open_console):
     objects = {".firn-trash/uuid/time/file": b"1"}
     s3, bucket = make_bucket(console_server, objects)
@@ -140,7 +151,8 @@ def test_a_copy_keeps_its_attributes_also_above_5_gib(make_server, open_console,
     server = make_server(flags=["--sse-c-over-http"], environment=master_keys()).with_console().start()
     s3, bucket = make_bucket(server)
     block, size = rng.randbytes(32 * MIB), 5 * GIB + 32 * MIB
-    attributes = {"ContentType": "text/css", "CacheControl": "max-age=5", "Metadata": {"owner": "ann"}}
+    attributes = {"ContentType": "text/css", "CacheControl": "max-age=5", "Metadata": {"owner": "ann"},
+                  "WebsiteRedirectLocation": "/new.css"}
     put_huge(s3, bucket, "d/huge", block, size, Tagging="a%20b=c%2Bd", **attributes)
     for mode in WRITE:
         s3.put_object(Bucket=bucket, Key=f"d/{mode}", Body=b"x", **WRITE[mode])
