@@ -173,6 +173,12 @@ def test_add_rejects_a_target_that_would_lose_something(backup, source):
     assert backup.bucket not in [row["bucket"] for row in source.status()["bucket_backups"]]
 
 
+@pytest.mark.parametrize("option", [["--virtual-host"], ["--region", "eu-west-1"]], ids=" ".join)
+def test_an_option_of_the_target_needs_its_url(backup, option):
+    for command in ("list", "verify", "restore"):
+        assert backup.firn().refused("backup", command, backup.bucket, *option, code=2) == f"{option[0]} needs --url"
+
+
 def test_a_restored_bucket_takes_over_the_backup_without_sending_it_again(backup, empty):
     backup.put("kept", bytes(MIB))
     backup.add()
