@@ -155,8 +155,7 @@ def test_free_space(start_server, tmp_path):
 
         guide.run("Find the space", seconds=60)
         guide.run("Expire old snapshots")
-        is_versioned = bool(s3.get_bucket_versioning(Bucket="lake").get("Status"))
-        if is_versioned:
+        if s3.get_bucket_versioning(Bucket="lake").get("Status"):
             guide.shell(re.search("In a versioned bucket, first run `(.+?)`", guide.text)[1])
         guide.run("Empty the trash")
         guide.run("Check that it worked")
@@ -179,12 +178,12 @@ def test_free_space(start_server, tmp_path):
         assert s3.list_objects_v2(Bucket="lake", Prefix=".firn-trash/")["KeyCount"] == 0
 
         guide.run("Remove old versions and abandoned uploads", seconds=60)
-        guide.run("Move cold data to another store", count=2)
-        clock.advance(16 * 3600)
-        # Under the production profile, the tier also has objects that wait for their deletion.
-        guide.run("Move cold data to another store", seconds=60, any_counts=is_versioned)
+        clock.advance(13 * 3600)  # q1.csv is now 15 lifecycle days old, and the history of db.visits only 13.
+        # A cluster's time follows the jump within 10 s. Until then it rejects expiries and transitions as not due, and
+        # each rejected transition leaves its upload in the tier for deletion. So the expiries must come first.
         wait_for(lambda: len(s3.list_object_versions(Bucket="logs")["Versions"]) == 1)
         wait_for(lambda: "Uploads" not in s3.list_multipart_uploads(Bucket="logs"))
+        guide.run("Move cold data to another store", seconds=60)
         wait_for(lambda: s3.head_object(Bucket="lake", Key="q1.csv").get("StorageClass") == "COLD")
         cold.kill()
         assert count_rows(guide, "db.events") == 160_000
