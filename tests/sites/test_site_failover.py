@@ -2,15 +2,19 @@
 
 import concurrent.futures
 import contextlib
+import copy
 import itertools
 import os
 import threading
 import time
+from urllib.parse import urlsplit
 
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
+from harness.firn import Firn
 from harness.lifecycle_rules import keys_of
+from harness.site_proxy import SiteProxy
 from harness.site_tables import lose_writer
 from harness.sites import Site, contents, eventually, make_site, pair  # noqa: F401
 from harness.table_admin import TableAdmin
@@ -136,6 +140,26 @@ def test_switchover_changes_nothing_unless_the_target_can_take_over(pair):  # no
     east.firn.json("site", "switchover", "west", "--bucket", "three")
     assert [put_status(site, bucket) for site in pair for bucket in ("one", "three")] == [200, 403, 403, 200]
     east.s3.create_bucket(Bucket="four")
+
+
+@pytest.mark.faults_only
+def test_a_switchover_that_loses_its_site_advises_no_promotion(make_site):  # noqa: F811
+    east, west = make_site("east"), make_site("west")
+    east.s3.create_bucket(Bucket="data")
+    east.add(west, "--bandwidth", "64KiB")
+    east.settle()
+    east.s3.put_object(Bucket="data", Key="big", Body=os.urandom(16 << 20))
+    with contextlib.closing(SiteProxy(east.url)) as balancer:
+        def follow_the_writer():
+            if put_status(east, "data") == 403:
+                balancer.target = west.url
+
+        balancer.admin_hook = follow_the_writer
+        front = copy.copy(east.server)
+        front.port = urlsplit(balancer.url).port
+        done = Firn(front).run("site", "switchover", "west", "--now")
+    assert done.returncode == 1 and "InvalidAccessKeyId" in done.stderr
+    assert "outcome is unknown" in done.stderr and "promote" not in done.stderr
 
 
 @pytest.mark.faults_only

@@ -55,6 +55,13 @@ Error unfinished(const std::string& why, bool handed_over) {
   return client_error(Errc::io_error, fmt::format("{}{} {}", why, why.ends_with('.') ? "" : ".", remedy));
 }
 
+/// The switchover may be complete. A load balancer that follows the writer then leads to a site with other keys.
+Error unknown_outcome(const Error& failure) {
+  return followed_by(client_error(Errc::io_error, failure.message),
+                     "The outcome is unknown. Check `firn site status` at this site's own address, and repeat the "
+                     "command there if the writer has not changed.");
+}
+
 constexpr Option kSwitchoverOptions[]{
     {"NAME", text, "", "The site that becomes the writer.", true},
     kFailoverBucket,
@@ -76,7 +83,7 @@ Result<Json> switch_over(const Arguments& arguments, const Environment& environm
     auto step = server->call("POST", "site/switchover", parameters);
     if (!step && state.empty()) return step;
     if (!step && has_s3_code(step.error(), "SiteConflict")) return unfinished(step.error().message, handed_over);
-    if (outage.gives_up(step)) return unfinished(step.error().message, handed_over);
+    if (outage.gives_up(step)) return unknown_outcome(step.error());
     if (step) state = text_at(*step, "state");
     if (state == "done") return step;
     handed_over = handed_over || state == "handed_over";
