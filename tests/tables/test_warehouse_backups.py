@@ -6,7 +6,8 @@ import pytest
 
 from harness import replication_stores
 from harness.bucket_backups import Backup, failures, keys_of, versions_of
-from harness.catalog import Rest, table_path
+from harness.catalog import Rest, pyiceberg_catalog, s3_keys, table_path
+from harness.identities import make_user
 from harness.table_reader import TableReader
 from harness.table_writer import TableWriter
 from harness.tier_proxy import TierProxy
@@ -90,6 +91,26 @@ def test_one_table_returns_beside_its_original_and_after_a_purge(backup):
     backup.firn().text(*words, "--as", "db.again")
     assert ids_in(backup.source, backup.bucket, "again") == [1, 2]
     assert not [key for key in keys_of(backup.s3, backup.bucket) if "other" in key]
+
+
+def test_a_namespace_key_reads_a_copy_with_s3_keys_and_a_grant_for_the_folder(backup):
+    append(TableWriter(backup.source, backup.bucket).create(), 1, 2)
+    backup.add()
+    user = make_user(backup.source)
+    backup.firn().text("grant", "write", f"{backup.bucket}/db", "--user", user.name)
+    assert "Read it with S3 keys" in backup.firn().text("backup", "restore", backup.bucket, "--table", "db.t",
+                                                        "--as", "db.old")
+
+    def read(name, settings):
+        credential = {"credential": f"{user.access_key}:{user.secret_key}"}
+        table = pyiceberg_catalog(backup.source, backup.bucket, credential | settings).load_table(name)
+        return sorted(table.scan().to_arrow()["id"].to_pylist())
+
+    assert read("db.t", {}) == [1, 2]
+    backup.firn().text("grant", "read", f"s3://{backup.bucket}/db/", "--user", user.name)
+    with pytest.raises(OSError, match="ACCESS_DENIED"):
+        read("db.old", {})
+    assert read("db.old", s3_keys(user) | {"header.X-Iceberg-Access-Delegation": "none"}) == [1, 2]
 
 
 def test_a_table_with_a_missing_file_fails_verify_and_is_not_registered(backup, empty):

@@ -151,6 +151,7 @@ Task<> TableRestorer::register_copy(const PointTable& table, const metadata::Tab
     CO_TRY(co_await iceberg::delete_own_objects(store, bucket.id, std::move(keys)));
   }
   CO_TRY(loaded);
+  context_.note("Vended credentials do not reach the copy's files, which are the original's. Read it with S3 keys.");
   context_.session.report.set("tables", ++restored_);
   co_return Unit{};
 }
