@@ -236,7 +236,7 @@ def restore(servers, backup):
         if (drive / "meta").exists():
             shutil.rmtree(drive / "meta")
     first = servers[0]
-    command = [first.binary.with_name("firn"), "metadata", "restore", backup, "--drives", *first.drives]
+    command = [first.binary.with_name("firn"), "metadata", "restore", backup, *first.drive_flags()]
     done = subprocess.run(command, capture_output=True, text=True, env=first.full_environment())
     assert done.returncode == 0, done.stderr
 

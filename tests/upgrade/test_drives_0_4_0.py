@@ -98,10 +98,10 @@ def check_web_users(node, ids):
     assert error_code(web_session, node, ids["tokens"]["former"]) == "AccessDenied"
 
 
-def check_contents(store, ids):
+def check_contents(store, ids, at_level=4):
     node = store.servers[0]
     status = node.status()
-    assert status["metadata"]["feature_level"] == 4
+    assert status["metadata"]["feature_level"] == at_level
     assert {row["node"]: row["address"] for row in status["nodes"]} == {
         each.number: f"{each.host}:{each.port}" for each in store.servers}
     check_dialects(node)

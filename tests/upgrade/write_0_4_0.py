@@ -85,12 +85,16 @@ def fill(store):
     return made
 
 
+def write_stores(folder):
+    """Returns the paths to archive."""
+    paths = write_store(NumberedCluster(folder / LEVEL_4_FOLDER, is_new=True), fill)
+    paths += write_store(ArchivedCluster(folder / write_0_3_0.CLUSTER_FOLDER), write_0_3_0.fill)
+    return paths + write_store(SiteSet(folder), write_0_2_0.fill)
+
+
 def main():
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        paths = write_store(NumberedCluster(folder / LEVEL_4_FOLDER, is_new=True), fill)
-        paths += write_store(ArchivedCluster(folder / write_0_3_0.CLUSTER_FOLDER), write_0_3_0.fill)
-        pack(ARCHIVE, folder, paths + write_store(SiteSet(folder), write_0_2_0.fill))
+    with tempfile.TemporaryDirectory() as folder:
+        pack(ARCHIVE, folder, write_stores(pathlib.Path(folder)))
 
 
 if __name__ == "__main__":
