@@ -11,10 +11,10 @@ from harness import proxies
 from harness.catalog import Rest
 from harness.console import screenshots
 from harness.console_buckets import button, dialog
-from harness.console_tables import append_orders, create_orders
+from harness.console_tables import write_orders
 from harness.console_walk import Walk
 from harness.identities import allow, document, make_role, make_user, unique
-from harness.own_network import loopback_only
+from harness.own_network import in_new_process, loopback_only
 from harness.production import NEIGHBOUR_BUCKET, ProductionSite
 
 # The grants of each kind of user. {lake} is its team's warehouse, and {files} its team's bucket.
@@ -51,9 +51,9 @@ def site(only_loopback, tmp_path_factory, private_ca):
 def make_team(site, kind):
     """A warehouse with a table, a view and an empty namespace, a bucket with objects, and a user of that kind."""
     lake, files = site.make_bucket(unique("lake")), site.make_bucket(unique("files"), managed=False)
-    table = create_orders(site.administrator, lake)
-    for day in range(2):
-        append_orders(table, day, 30)
+    root = site.administrator
+    server = types.SimpleNamespace(endpoint=root.endpoint, access_key=root.access_key, secret_key=root.secret_key)
+    in_new_process(write_orders, server, lake, 2, 30)
     rest = Rest(site.administrator, lake)
     rest.ok("POST", "namespaces", {"namespace": ["sales", "drafts"]})
     schema = {"type": "struct", "schema-id": 0, "fields": [{"id": 1, "name": "n", "type": "long", "required": False}]}

@@ -64,6 +64,13 @@ def append_orders(table, day, count, regions=REGIONS):
     table.append(pyarrow.Table.from_pylist(rows, table.schema().as_arrow()))
 
 
+def write_orders(server, warehouse, days, count):
+    """Creates the table, with one commit of `count` rows for each day."""
+    table = create_orders(server, warehouse)
+    for day in range(days):
+        append_orders(table, day, count)
+
+
 def showcase(server, warehouse="lake", commits_by_day=(14, 18, 16, 9)):
     """Days of frequent commits, with Firn's compaction between them. Returns the page's path."""
     table = create_orders(server, warehouse, properties={"write.target-file-size-bytes": str(4 << 20)})

@@ -1,7 +1,9 @@
 """A fixture that runs a test in a network namespace of its own."""
 
+import concurrent.futures
 import contextlib
 import ctypes
+import multiprocessing
 import os
 
 import pytest
@@ -32,3 +34,9 @@ def loopback_only():
     finally:
         assert libc.setns(before, 0) == 0
         os.close(before)
+
+
+def in_new_process(function, *arguments):
+    """For a library with a global thread pool, such as PyIceberg, whose threads keep the namespace they began in."""
+    with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
+        return process.submit(function, *arguments).result()
