@@ -33,6 +33,7 @@ firn_library(identity
     include/firn/identity/directory.h
     include/firn/identity/edits.h
     include/firn/identity/external.h
+    include/firn/identity/grant_name.h
     include/firn/identity/model.h
     include/firn/identity/position.h
     include/firn/identity/principal.h
