@@ -142,13 +142,20 @@ def test_switchover_changes_nothing_unless_the_target_can_take_over(pair):  # no
     east.s3.create_bucket(Bucket="four")
 
 
-@pytest.mark.faults_only
-def test_a_switchover_that_loses_its_site_advises_no_promotion(make_site):  # noqa: F811
+@pytest.fixture
+def lagging_pair(make_site):  # noqa: F811
+    """West needs minutes for the object "big" of the bucket "data"."""
     east, west = make_site("east"), make_site("west")
     east.s3.create_bucket(Bucket="data")
     east.add(west, "--bandwidth", "64KiB")
     east.settle()
     east.s3.put_object(Bucket="data", Key="big", Body=os.urandom(16 << 20))
+    return east, west
+
+
+@pytest.mark.faults_only
+def test_a_switchover_that_loses_its_site_advises_no_promotion(lagging_pair):
+    east, west = lagging_pair
     with contextlib.closing(SiteProxy(east.url)) as balancer:
         def follow_the_writer():
             if put_status(east, "data") == 403:
@@ -163,12 +170,8 @@ def test_a_switchover_that_loses_its_site_advises_no_promotion(make_site):  # no
 
 
 @pytest.mark.faults_only
-def test_writes_continue_while_the_target_is_far_behind_and_a_stuck_switchover_can_be_undone(make_site):  # noqa: F811
-    east, west = make_site("east"), make_site("west")
-    east.s3.create_bucket(Bucket="data")
-    east.add(west, "--bandwidth", "64KiB")
-    east.settle()
-    east.s3.put_object(Bucket="data", Key="big", Body=os.urandom(16 << 20))
+def test_writes_continue_while_the_target_is_far_behind_and_a_stuck_switchover_can_be_undone(lagging_pair):
+    east, west = lagging_pair
     admin = TableAdmin(east.server)
     assert admin.call("POST", "site/switchover", site="west")["state"] == "catching_up"
     assert put_status(east, "data") == 200
