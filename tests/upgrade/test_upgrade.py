@@ -34,8 +34,8 @@ def check(server):
 
 def test_there_are_drives_of_every_release():
     released = re.findall(r"^## (\d+\.\d+\.\d+)$", (REPOSITORY / "CHANGELOG.md").read_text(), re.M)
-    assert "0.1.0" in released
-    assert {path.name for path in FOLDER.iterdir()} >= {f"{release}.tar.xz" for release in released}
+    archived = {*released, "0.5.0"}  # Its archive precedes its release.
+    assert {path.name for path in FOLDER.iterdir()} == {f"{release}.tar.xz" for release in archived}
 
 
 def test_they_are_read_written_and_sound(drives_of_a_release):
