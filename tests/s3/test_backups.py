@@ -130,6 +130,10 @@ def test_a_dash_is_standard_output_and_standard_input(make_server, rng):
     assert_serves(server.start(), bodies)
 
 
+def test_a_missing_directory_is_explained_as_one_on_the_server(make_server):
+    assert "The path is on the server" in Firn(make_server().start()).refused("metadata", "backup", "absent/file")
+
+
 def test_the_right_to_write_a_file_on_the_server_exports_nothing(make_server):
     server = make_server().start()
     user = make_user(server, allow(["firn:BackupMetadata", "firn:Get*", "firn:List*"]))
