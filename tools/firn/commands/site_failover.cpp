@@ -52,7 +52,7 @@ Error unfinished(const std::string& why, bool handed_over) {
   const char* const remedy = handed_over ? "Some buckets have no writer until the target has their last changes. "
                                            "Repeat the command, or take them back with `firn site promote --force`."
                                          : "Check `firn site status`, and repeat the command.";
-  return client_error(Errc::io_error, fmt::format("{}{} {}", why, why.ends_with('.') ? "" : ".", remedy));
+  return followed_by(client_error(Errc::io_error, why), remedy);
 }
 
 /// The switchover may be complete. A load balancer that follows the writer then leads to a site with other keys.
