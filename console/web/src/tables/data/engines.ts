@@ -70,6 +70,12 @@ function restProperties(connection: Connection): Pairs {
   ];
 }
 
+/** For engines that use Iceberg's Java library. */
+const javaProperties = (connection: Connection): Pairs => [
+  ...restProperties(connection),
+  ...(connection.s3Keys ? S3_KEYS : VENDED),
+];
+
 const select = (...names: string[]) => `SELECT * FROM ${names.join(".")} LIMIT 10;`;
 
 /** For engines that write a nested namespace as one schema name. */
@@ -98,8 +104,7 @@ const spark: Engine = {
   instructions: () => "Add this to conf/spark-defaults.conf. The jars are those for Spark 3.5.",
   settings(connection) {
     const prefix = `spark.sql.catalog.${alias(connection)}`;
-    const access = connection.s3Keys ? S3_KEYS : VENDED;
-    const pairs: Pairs = [["type", "rest"], ...restProperties(connection), ...access, ["cache-enabled", "false"]];
+    const pairs: Pairs = [["type", "rest"], ...javaProperties(connection), ["cache-enabled", "false"]];
     return propertiesFile([
       ["spark.jars.packages", SPARK_JARS.join(",")],
       ["spark.sql.extensions", "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions"],
@@ -148,8 +153,7 @@ const flink: Engine = {
     const pairs: Pairs = [
       ["type", "iceberg"],
       ["catalog-type", "rest"],
-      ...restProperties(connection),
-      ...(connection.s3Keys ? S3_KEYS : VENDED),
+      ...javaProperties(connection),
       ...onlyIf(parents.length > 0, ["base-namespace", parents.join(".")]),
     ];
     const options = pairs.map((pair) => `\n  ${pair.map(sqlString).join(" = ")}`);
