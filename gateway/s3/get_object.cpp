@@ -7,6 +7,7 @@
 #include "firn/base/time_formats.h"
 #include "firn/base/try.h"
 #include "firn/gateway/site_relay.h"
+#include "firn/metadata/versions.h"
 #include "firn/objects/encryption.h"
 #include "firn/objects/store.h"
 #include "load/throttle.h"

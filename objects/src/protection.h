@@ -6,6 +6,7 @@
 
 #include "firn/base/ids.h"
 #include "firn/base/result.h"
+#include "firn/metadata/groups.h"
 #include "firn/metadata/model.h"
 #include "src/cipher.h"
 

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "firn/base/log.h"
+#include "server/segment_allocator.h"
 
 namespace firn::volume {
 namespace {
