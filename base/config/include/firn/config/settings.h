@@ -104,7 +104,8 @@ inline constexpr std::array<Setting, kKeys> kSettings{{
     {Key::certs_dir, Kind::path, "certs-dir", "FIRN_CERTS_DIR", "", "certs_dir", "DIR", "",
      "Serve HTTPS with DIR/public.crt and DIR/private.key. A single file in DIR/CAs is the default for peer-tls-ca."},
     {Key::server_url, Kind::text, "server-url", "FIRN_SERVER_URL", "MINIO_SERVER_URL", "server_url", "URL", "",
-     "The URL that clients use, such as that of a load balancer. The banner and the console's links show it."},
+     "The URL that clients use, such as that of a load balancer. The catalog gives it to engines, and the banner and "
+     "the console show it."},
     {Key::default_buckets, Kind::words, "default-buckets", "FIRN_DEFAULT_BUCKETS", "MINIO_DEFAULT_BUCKETS",
      "default_buckets", "NAME...", "", "Create these buckets at every start if they do not exist."},
     {Key::bucket_dialect, Kind::text, "bucket-dialect", "FIRN_BUCKET_DIALECT", "", "bucket_dialect", "NAME", "",
