@@ -10,6 +10,7 @@
 #include "firn/base/try.h"
 #include "firn/objects/text_body.h"
 #include "firn/replication/peers.h"
+#include "follower/resync.h"
 
 namespace firn::replication::follower {
 namespace {
