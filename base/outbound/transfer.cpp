@@ -44,6 +44,14 @@ std::size_t fill(MutableBytes& room, ByteView bytes) {
   return count;
 }
 
+/// False for a certificate that is rejected for its names or dates, which no CA file corrects.
+bool has_unknown_issuer(CURL* easy) {
+  long verdict = X509_V_OK;
+  curl_easy_getinfo(easy, CURLINFO_SSL_VERIFYRESULT, &verdict);
+  return verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY || verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+         verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
+}
+
 }  // namespace
 
 void Transfer::StringList::add(const std::string& text) {
@@ -402,6 +410,9 @@ void Transfer::conclude(CURLcode code) {
     case CURLE_SEND_ERROR:
     case CURLE_SEND_FAIL_REWIND:
       return end(End::broken, reason);
+    case CURLE_PEER_FAILED_VERIFICATION:
+      if (!has_unknown_issuer(easy_.get())) return end(End::failed, reason);
+      return end(End::failed, reason + "; a private CA needs this connection's CA option, such as --remote-ca-file");
     default:
       return end(End::failed, reason);
   }

@@ -284,7 +284,7 @@ def test_sites_verify_each_others_certificates(make_site, tmp_path):
                "ca_file": authority.file}
     east, west = make_site("east", **options), make_site("west", **options)
     fill(east, "lake")
-    assert "certificate" in rejection(east, west)
+    assert "--remote-ca-file" in rejection(east, west)
     assert "cannot use --own-url" in rejection(east, west, "--site-ca-file", authority.file)
     assert east.add(west, "--site-ca-file", authority.file, "--own-ca-file", authority.file)["warnings"] == []
     east.settle()

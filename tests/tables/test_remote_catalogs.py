@@ -175,10 +175,11 @@ def test_a_catalog_cannot_take_a_bucket_s_name_and_wins_over_a_later_bucket(serv
 def test_certificates_are_verified(server, name, make_proxy, tmp_path):
     authority, other = Authority(tmp_path / "a"), Authority(tmp_path / "b", "other")
     proxy = make_proxy(SmallCatalog(server), tls=authority.issue("catalog"))
-    assert "certificate" in rejection(server, name, url=proxy.url)
+    assert "--remote-ca-file" in rejection(server, name, url=proxy.url)
     assert "certificate" in rejection(server, name, url=proxy.url, ca_pem=other.file.read_text())
     by_name = proxy.url.replace("127.0.0.1", "localhost")
-    assert "certificate" in rejection(server, name, url=by_name, ca_pem=authority.file.read_text())
+    wrong_name = rejection(server, name, url=by_name, ca_pem=authority.file.read_text())
+    assert "certificate" in wrong_name and "--remote-ca-file" not in wrong_name
     assert not proxy.requests
     Firn(server).text("catalog", "add", name, "--url", proxy.url, "--catalog-ca-file", authority.file)
     large = 200, {"namespaces": [], "padding": "x" * (4 << 20)}
