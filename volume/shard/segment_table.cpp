@@ -86,12 +86,13 @@ std::uint32_t SegmentTable::occupied_segments() const {
   }));
 }
 
-std::optional<SegmentId> SegmentTable::emptiest(std::uint64_t live_bytes_max) {
+std::optional<SegmentId> SegmentTable::emptiest(std::uint64_t live_bytes_max, std::uint64_t full_bytes) {
   std::optional<SegmentId> best;
   for (std::uint32_t i = 0; i < size(); ++i) {
     const Segment& segment = segments_[i];
     if (segment.row.state != SegmentState::sealed || segment.use != Use::idle || segment.damaged) continue;
     if (segment.row.live_records == 0 || segment.row.live_bytes > live_bytes_max) continue;
+    if (segment.row.live_records >= segment.row.records && segment.row.live_bytes >= full_bytes) continue;
     if (!best || segment.row.live_bytes < at(*best).row.live_bytes) best = SegmentId{i};
   }
   return best;

@@ -59,8 +59,9 @@ class SegmentTable {
   std::uint64_t live_bytes() const;
   /// Segments that hold records or are about to.
   std::uint32_t occupied_segments() const;
-  /// The sealed idle segment with the fewest live bytes, if it has at most `live_bytes_max`.
-  std::optional<SegmentId> emptiest(std::uint64_t live_bytes_max);
+  /// The sealed idle segment with the fewest live bytes, if it has at most `live_bytes_max`. Skips one that has no
+  /// dead records and at least `full_bytes`.
+  std::optional<SegmentId> emptiest(std::uint64_t live_bytes_max, std::uint64_t full_bytes);
 
  private:
   void used(SegmentId id);

@@ -24,6 +24,12 @@ constexpr std::size_t kMovesMax = 64;
 /// The pause after a rewrite finds no space. Otherwise every rejected append would trigger a useless segment read.
 constexpr std::chrono::seconds kRestWhenFull{1};
 
+/// With this many bytes of records, a segment may have no room for the next one. Its copy would be no fuller.
+constexpr std::uint64_t full_bytes(std::uint64_t segment_bytes) {
+  const std::uint64_t record_bytes_max = kPageBytes + kChunkBytesMax;
+  return segment_bytes - kFirstRecordOffset - record_bytes_max - summary_and_footer_bytes(segment_bytes / kPageBytes);
+}
+
 }  // namespace
 
 void SegmentCompactor::start() {
@@ -41,7 +47,8 @@ Task<std::optional<SegmentId>> SegmentCompactor::pick_for_rewriting() {
   const std::uint64_t takable = creatable + core_.segments.free_segments();
   const bool is_short = takable <= std::max(kShortSegmentsMin, (core_.segments.size() + creatable) / kShortShare);
   const std::uint64_t percent = is_short ? kLivePercentMaxWhenShort : kLivePercentMax;
-  const auto picked = core_.segments.emptiest(core_.identity.segment_bytes / 100 * percent);
+  const std::uint64_t segment_bytes = core_.identity.segment_bytes;
+  const auto picked = core_.segments.emptiest(segment_bytes / 100 * percent, full_bytes(segment_bytes));
   if (!picked) co_return picked;
   core_.segments.at(*picked).use = SegmentTable::Use::reclaimed;
   core_.segments.at(*picked).damaged = true;  // Until it is emptied, or the damaged record is repaired or removed.

@@ -385,6 +385,20 @@ TEST(DriveRewrite, TakesTheLastSegmentOfADriveThatIsThenFullAndNoMore) {
   EXPECT_EQ(usage->allocated_bytes, usage->capacity_bytes);
 }
 
+TEST(DriveRewrite, LeavesASegmentAloneThatIsAsFullAsItsRecordsAllow) {
+  DriveRig rig(test_seed(), {.disk_bytes = 48ULL << 20, .recycle_grace = std::chrono::hours(1)});
+  rig.options().rewrite_bytes_per_second = 0;
+  ASSERT_TRUE(rig.open());
+  // Three of the largest records fit in a segment, and leave a quarter of it unused.
+  for (std::uint64_t stored = 0; rig.append(key_of(stored), kChunkBytesMax);) ASSERT_LT(++stored, 200U);
+  ASSERT_TRUE(rig.run(rig.drive().sync()));
+  ASSERT_NO_FATAL_FAILURE(rig.let_it_run());
+  EXPECT_EQ(rig.drive().stats().rewritten_bytes, 0U);
+
+  ASSERT_TRUE(rig.run(rig.drive().remove(extents(0, 1))));
+  EXPECT_TRUE(rig.eventually([&rig] { return rig.drive().stats().rewritten_bytes >= 2 * kChunkBytesMax; }));
+}
+
 void fill_a_segment_and_damage_its_first_record(DriveRig& rig) {
   rig.options().rewrite_bytes_per_second = 0;
   ASSERT_TRUE(rig.open());
