@@ -111,11 +111,13 @@ def test_a_delta_table_at_the_target_opens_after_kills_and_outages(make_server, 
             table = deltalake.DeltaTable(url, storage_options=options)
             table.optimize.compact()
             table.vacuum(retention_hours=0, dry_run=False, enforce_retention_duration=False)
-    for step in range(1000):
-        if not link.row()["lag_changes"]:
-            break
+    lags = []
+    while lag := link.row()["lag_changes"]:
+        lags.append(lag)
+        assert len(lags) < 1000, f"the replication does not finish: {lags}"
         allowed.release(rng.randint(2, 6))
-        if step % 3 == 2:
+        # The source may save its progress only once a second, so kills without a pause could undo all of it.
+        if len(lags) % 3 == 0 and lags.count(lag) < 8:
             link.source.kill()
             link.source.start()
         eventually(lambda: not allowed._value or not link.row()["lag_changes"])
