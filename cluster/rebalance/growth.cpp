@@ -136,9 +136,11 @@ std::size_t nodes_that_stay(const metadata::MapRecord& map, const std::vector<Dr
 /// coding that needs more of these places than there are is left out, because no rebalance can help it.
 std::size_t sets_in_one(const metadata::MapRecord& map, std::string metadata::DriveRecord::* place) {
   std::set<std::string_view> places;
-  for (const auto& drive : map.drives) places.insert(drive.*place);
+  for (const auto& drive : map.drives) {
+    if (drive.takes_shards() && !(drive.*place).empty()) places.insert(drive.*place);
+  }
   return static_cast<std::size_t>(std::ranges::count_if(map.sets, [&](const metadata::SetRecord& set) {
-    if (shape_of(set) != shape_of(map) && !set.stopgap && !domains_suffice(places.size(), shape_of(set))) return false;
+    if (shape_of(set) != shape_of(map) && !domains_suffice(places.size(), shape_of(set))) return false;
     auto holders = set.members;
     for (const auto& move : set.moves) {
       if (!move.done) holders[move.shard] = move.from;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <set>
 
 #include "firn/cluster/rebalance/growth.h"
@@ -59,6 +60,22 @@ TEST(Codings, AnOutageDoesNotReopenTheEarlierCoding) {
   const Map map = with_nodes_out(recoded(cluster_of(4, 4), kWideCoding), {4});
   EXPECT_THAT(open_codings(map), testing::ElementsAre(std::pair(4, 4)));
   for (const auto& [id, set] : to_cluster_map(map).sets) EXPECT_EQ(set.superseded, set.shape == kShape);
+}
+
+TEST(Codings, TemporarySetsOfAnEarlierCodingAreNotAtRiskForEver) {
+  constexpr erasure::Shape kForTwoZones{2, 2};
+  const Map zoned = changed_at_newest_level(cluster_of(4, 2), [](MapChange& change) {
+    for (std::uint32_t node = 1; node <= 4; ++node) change.set_zone(NodeId{node}, node <= 2 ? "a" : "b");
+  });
+  const Map whole_again = changed_at_newest_level(with_nodes_out(zoned, {4}), [&zoned](MapChange& change) {
+    for (const auto& drive : zoned.drives) {
+      if (node_of(drive.domain) == NodeId{4}) change.put_in(drive.index);
+    }
+  });
+  const Map map = recoded(whole_again, kForTwoZones);
+  ASSERT_TRUE(std::ranges::any_of(map.sets, [](const auto& set) { return set.stopgap && shape_of(set) == kShape; }));
+  EXPECT_EQ(growth_progress(map).sets_in_a_zone, 0U);
+  EXPECT_EQ(growth_progress(with_node(map, 5, 2)).sets_in_a_zone, 0U) << "a node without a zone adds no zone";
 }
 
 TEST(Codings, AGrowingClusterGetsMoreSetsOfTheCurrentCoding) {
