@@ -64,9 +64,7 @@ TEST(Codings, AnOutageDoesNotReopenTheEarlierCoding) {
 
 TEST(Codings, TemporarySetsOfAnEarlierCodingAreNotAtRiskForEver) {
   constexpr erasure::Shape kForTwoZones{2, 2};
-  const Map zoned = changed_at_newest_level(cluster_of(4, 2), [](MapChange& change) {
-    for (std::uint32_t node = 1; node <= 4; ++node) change.set_zone(NodeId{node}, node <= 2 ? "a" : "b");
-  });
+  const Map zoned = in_zones(cluster_of(4, 2), "aabb");
   const Map whole_again = changed_at_newest_level(with_nodes_out(zoned, {4}), [&zoned](MapChange& change) {
     for (const auto& drive : zoned.drives) {
       if (node_of(drive.domain) == NodeId{4}) change.put_in(drive.index);

@@ -51,6 +51,14 @@ inline Map with_node(const Map& map, std::uint32_t node, std::size_t drives) {
   return grown;
 }
 
+inline Map in_zones(const Map& map, const std::string& letters) {
+  return changed(map, [&](MapChange& change) {
+    for (std::uint32_t node = 1; node <= letters.size(); ++node) {
+      change.set_zone(NodeId{node}, std::string(1, letters[node - 1]));
+    }
+  });
+}
+
 inline std::size_t most_on_a_node(const Map& map, const metadata::SetRecord& set) {
   std::map<std::string, std::size_t> counts;
   std::size_t most = 0;

@@ -214,14 +214,6 @@ TEST(Growth, LargerNodesCanBeFilledAsFarAsTheSpreadAllows) {
   EXPECT_EQ(usable({2, 2, 2, 2, 2, 2, 8, 8}), 18) << "one of each on the larger, four on the six others";
 }
 
-Map in_zones(const Map& map, const std::string& letters) {
-  return changed(map, [&](MapChange& change) {
-    for (std::uint32_t node = 1; node <= letters.size(); ++node) {
-      change.set_zone(NodeId{node}, std::string(1, letters[node - 1]));
-    }
-  });
-}
-
 TEST(Growth, SetsAreSpreadOverZonesOnceTheseAreTold) {
   const auto map = in_zones(cluster_of(9, 1), "aaabbbccc");
   EXPECT_GT(growth_progress(map).sets_in_a_zone, 0u);
