@@ -126,7 +126,11 @@ def test_an_iceberg_commit_without_the_link_is_complete_or_absent(spark_sql, sit
         gate.is_brief = lost != "response"
     with pytest.raises(Exception, match="CommitStateUnknownException"):
         spark_sql.query(f"insert into {table} select id, id % 4 from range(1000, 2000)")
-    gate.assert_clear_errors()
+    if lost == "request":
+        gate.assert_clear_errors()
+    else:
+        ((_, response),) = gate.responses
+        assert response.status == 500 and b"CommitStateUnknownException" in response.body, str(response)
     gate.restore()
 
     expected = list(range(1000 if lost == "request" else 2000))
