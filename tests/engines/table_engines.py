@@ -100,8 +100,8 @@ class PyIceberg:
         self.catalog.create_namespace_if_not_exists("db")
         for table, columns in SOURCES.items():
             rows = arrow_rows(columns, SOURCE_IDS)
-            # Small row groups let the engines skip most of the file.
-            properties = {"write.parquet.row-group-limit": "200"}
+            # Small row groups let the engines skip most of the file. Spark cannot vectorize PyArrow's RLE booleans.
+            properties = {"write.parquet.row-group-limit": "200", "read.parquet.vectorization.enabled": "false"}
             self.catalog.create_table(("db", table), rows.schema, properties=properties).append(rows)
 
     def read(self, table: str, columns: Sequence[str], where: str = "true", snapshot: int | None = None) -> Rows:

@@ -21,7 +21,7 @@ ENGINES = ("spark", "trino", "duckdb", "pyiceberg")
 # same list. Every other combination runs.
 EXCEPTIONS = {
     ("spark", "write"): {"time"},
-    ("spark", "read"): {"time"},
+    ("spark", "read"): {"time", "RLE booleans"},
     ("trino", "write"): {"deletion vectors"},
     ("trino", "read"): {"deletion vectors", "row lineage"},
     ("duckdb", "write"): {"format 1", "expiry"},
@@ -141,12 +141,13 @@ def test_rows_stay_the_same(lake, case, writer):
     table, features = lake.fill(case, writer), FEATURES[case]
     has_deletes = any(file.content != DataFileContent.DATA for file in table.files())
     assert has_deletes == bool(features & DELETES)
-    table.check(lake.readers(features))
+    has_rle = case is cases.primitive_types and writer == "pyiceberg"
+    table.check(lake.readers(features | {"RLE booleans"} if has_rle else features))
     lineage = "format 3" in features and lake.lineage(table)
 
     lake.maintenance.compact(table, stitched=case in STITCHED)
 
-    # No deletes are left, so engines that could not read them can now read the table.
+    # No deletes or RLE booleans are left, so engines that could not read them can now read the table.
     readers = lake.readers(features - DELETES)
     table.check(readers)
     check_filters(table, readers)
