@@ -34,7 +34,8 @@ def environment(server, folder):
     kept = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
     scheme = "https" if server.tls else "http"
     return kept | {"AWS_ENDPOINT_URL": f"{scheme}://{server.address}", "AWS_ACCESS_KEY_ID": server.access,
-                   "AWS_SECRET_ACCESS_KEY": server.secret, "AWS_REGION": "us-east-1", "HOME": str(folder)}
+                   "AWS_SECRET_ACCESS_KEY": server.secret, "AWS_REGION": "us-east-1", "HOME": str(folder),
+                   "AWS_EC2_METADATA_DISABLED": "true"}
 
 
 def summary(began, client_cpu_s):
@@ -53,6 +54,12 @@ def run_plain(script, server, bucket, cpus, folder):
     return summary(began, children_cpu_seconds() - cpu_before)
 
 
+def spark_java_home() -> str:
+    """Spark 3.5 does not start on the default Java."""
+    return subprocess.run([str(PYTHON), "-c", "from engines import jvm; print(jvm.java_home(17))"],
+                          cwd=TESTS, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()[-1]
+
+
 class Spark:
     """One session for all jobs of a format, so that the start of a virtual machine is not measured."""
 
@@ -60,7 +67,8 @@ class Spark:
         self._errors = open(folder / f"spark-{server.name}.err", "wb")
         self._process = subprocess.Popen(
             ["taskset", "-c", cpus, str(PYTHON), str(TESTS / "engines/spark_jobs.py"), format, jars], cwd=folder, text=True,
-            env=environment(server, folder), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._errors)
+            env=environment(server, folder) | {"JAVA_HOME": spark_java_home()},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._errors)
         self._wait_for("ready")
 
     def _wait_for(self, word):
