@@ -17,8 +17,8 @@ from engines import downloads
 
 PINNED = pathlib.Path(__file__).with_name("pinned")
 UV = "uv==0.14.1"
-# These need versions of pyarrow and NumPy that have no build for the tests' Python. Debian 12 has this one.
-OLDER_PYTHON = {"paimon": "3.11", "superset": "3.11"}
+# These need versions of mashumaro, pyarrow or NumPy that do not work on the tests' Python. Debian 12 has this one.
+OLDER_PYTHON = {"dbt": "3.11", "paimon": "3.11", "superset": "3.11"}
 INHERITED_VARIABLES = ("PATH", "TMPDIR")
 
 
