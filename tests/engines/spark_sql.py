@@ -38,7 +38,8 @@ class SparkSql:
 
         builder = SparkSession.builder.config(map=SETTINGS | {
             "spark.driver.extraClassPath": ":".join(map(str, jars.fetch(JARS))),
-            "spark.driver.extraJavaOptions": " ".join([*jvm_flags, f"-Djava.io.tmpdir={folder}"]),
+            "spark.driver.extraJavaOptions": " ".join([*jvm_flags, f"-Djava.io.tmpdir={folder}",
+                                                       f"-Dderby.stream.error.file={folder}/derby.log"]),
             "spark.sql.warehouse.dir": str(folder / "spark-warehouse"),
         } | dict(settings or {}))
         environment = jvm.ENVIRONMENT | {"SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
