@@ -13,6 +13,7 @@ import uuid
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
+pytest.register_assert_rewrite("harness")  # A failed assertion then shows its values, as in a test.
 
 from harness import encryption, seccomp  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
