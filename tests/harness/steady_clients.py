@@ -51,15 +51,15 @@ class SteadyClients(ClientThreads):
         """A request that no node took, because its node has ended, goes to another."""
         for last in (False, False, True):
             node = self.one_up(rng)
-            process = node.process
+            process = node.ready_process
             try:
                 return call(self.client(clients, node))
             except (HTTPClientError, BotoConnectionError):
                 if last:
                     raise
             except ClientError as failure:
-                # The SDK retries at the same address, so it can reach the node's next process before that is ready.
-                # A load balancer would have sent the retry to another node.
+                # A request or its retry can reach the node's next process before that is ready.
+                # A load balancer would have sent it to another node.
                 if last or node.process is process or failure.response["Error"]["Code"] != "ServiceUnavailable":
                     raise
 
