@@ -49,8 +49,9 @@ class SteadyClients(ClientThreads):
 
     def through(self, clients, rng, call):
         """A request that no node took, because its node has ended, goes to another."""
+        node = None
         for last in (False, False, True):
-            node = self.one_up(rng)
+            node = self.one_up(rng, avoid=node)
             process = node.ready_process
             try:
                 return call(self.client(clients, node))
@@ -69,8 +70,9 @@ class SteadyClients(ClientThreads):
             clients[node.endpoint] = self.make_client(node)
         return clients[node.endpoint]
 
-    def one_up(self, rng):
-        return rng.choice(sorted(self.up, key=lambda node: node.number))
+    def one_up(self, rng, avoid=None):
+        up = sorted(self.up, key=lambda node: node.number)
+        return rng.choice([node for node in up if node is not avoid] or up)
 
     def finish(self):
         """Ends; no request may have failed."""
