@@ -1,5 +1,6 @@
 """Four engines read the same rows before and after Firn compacts a table that one of them wrote, in three catalogs."""
 
+import contextlib
 import itertools
 
 import pyarrow.parquet as pq
@@ -21,7 +22,7 @@ ENGINES = ("spark", "trino", "duckdb", "pyiceberg")
 # same list. Every other combination runs.
 EXCEPTIONS = {
     ("spark", "write"): {"time"},
-    ("spark", "read"): {"time", "RLE booleans"},
+    ("spark", "read"): {"time"},
     ("trino", "write"): {"deletion vectors"},
     ("trino", "read"): {"deletion vectors", "row lineage"},
     ("duckdb", "write"): {"format 1", "expiry"},
@@ -136,13 +137,23 @@ def open_file(table, file):
     return table.load().io.new_input(file.file_path).open()
 
 
+@contextlib.contextmanager
+def without_vectorized_reads(table):
+    """The manual's setting for booleans that PyArrow has encoded with RLE."""
+    name = "read.parquet.vectorization.enabled"
+    table.load().transaction().set_properties({name: "false"}).commit_transaction()
+    yield
+    table.load().transaction().remove_properties(name).commit_transaction()
+
+
 @combinations(FEATURES)
 def test_rows_stay_the_same(lake, case, writer):
     table, features = lake.fill(case, writer), FEATURES[case]
     has_deletes = any(file.content != DataFileContent.DATA for file in table.files())
     assert has_deletes == bool(features & DELETES)
     has_rle = case is cases.primitive_types and writer == "pyiceberg"
-    table.check(lake.readers(features | {"RLE booleans"} if has_rle else features))
+    with without_vectorized_reads(table) if has_rle else contextlib.nullcontext():
+        table.check(lake.readers(features))
     lineage = "format 3" in features and lake.lineage(table)
 
     lake.maintenance.compact(table, stitched=case in STITCHED)
