@@ -6,6 +6,7 @@ there is left out, and the result says so.
 
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import subprocess
@@ -54,20 +55,14 @@ def run_plain(script, server, bucket, cpus, folder):
     return summary(began, children_cpu_seconds() - cpu_before)
 
 
-def spark_java_home() -> str:
-    """Spark 3.5 does not start on the default Java."""
-    return subprocess.run([str(PYTHON), "-c", "from engines import jvm; print(jvm.java_home(17))"],
-                          cwd=TESTS, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()[-1]
-
-
 class Spark:
     """One session for all jobs of a format, so that the start of a virtual machine is not measured."""
 
-    def __init__(self, server, format, jars, cpus, folder):
+    def __init__(self, server, format, jars, settings, cpus, folder):
         self._errors = open(folder / f"spark-{server.name}.err", "wb")
         self._process = subprocess.Popen(
             ["taskset", "-c", cpus, str(PYTHON), str(TESTS / "engines/spark_jobs.py"), format, jars], cwd=folder, text=True,
-            env=environment(server, folder) | {"JAVA_HOME": spark_java_home()},
+            env=environment(server, folder) | settings,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._errors)
         self._wait_for("ready")
 
@@ -114,17 +109,25 @@ def spark_jobs(bench, cpus, folder):
     if jars is None:
         bench.note("engine jobs: Spark is not installed (./dev test engines installs it)")
         return
+    settings = spark_environment()
     for job, (format, name) in SPARK_JOBS.items():
         with contextlib.ExitStack() as stack:
             sessions = {}
             for server in bench.servers:
                 with bench.alone(server):
-                    sessions[server.name] = Spark(server, format, jars, cpus, folder)
+                    sessions[server.name] = Spark(server, format, jars, settings, cpus, folder)
                     stack.callback(sessions[server.name].end)
             results = on_all(bench, job, lambda server, bucket, name=name: sessions[server.name].run(name, bucket))
             for server in bench.servers:
                 server.thaw()  # A session says goodbye to it.
         yield job, results
+
+
+def spark_environment() -> dict[str, str]:
+    """The variables with which the tests start Spark."""
+    script = "import json; from engines import jvm; print(json.dumps(jvm.spark_environment()))"
+    printed = subprocess.run([str(PYTHON), "-c", script], cwd=TESTS, stdout=subprocess.PIPE, text=True, check=True)
+    return json.loads(printed.stdout.splitlines()[-1])
 
 
 def spark_jars():

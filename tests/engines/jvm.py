@@ -45,9 +45,9 @@ def java(version: int) -> pathlib.Path:
     return home / "bin" / "java"
 
 
-def java_home(version: int) -> str:
-    """For JAVA_HOME."""
-    return str(java(version).resolve().parents[1])
+def spark_environment() -> dict[str, str]:
+    """For every process that starts Spark, which does not run on the default Java."""
+    return {"JAVA_HOME": str(java(17).resolve().parents[1]), "SPARK_LOCAL_IP": "127.0.0.1"}
 
 
 def isolated_flags(folder: pathlib.Path) -> list[str]:

@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from engines import downloads, jvm, programs
+from engines import jvm, programs
 from harness.server import free_port
 from harness.table_admin import wait_for
 
@@ -57,8 +57,7 @@ class SparkConnect:
             **settings,
         }
         (self.folder / "spark-defaults.conf").write_text("".join(f"{key}={properties[key]}\n" for key in properties))
-        environment = {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(self.folder), "SPARK_LOCAL_IP": "127.0.0.1",
-                       "JAVA_HOME": str(downloads.java(17).resolve().parents[1])}
+        environment = jvm.spark_environment() | {"SPARK_HOME": str(home), "SPARK_CONF_DIR": str(self.folder)}
         options: dict[str, Any] = {"cwd": self.folder, "env": programs.environment(self.folder, environment)}
         with open(self.log_path, "ab") as log:
             self.server = subprocess.Popen(

@@ -42,9 +42,8 @@ class SparkSql:
                                                        f"-Dderby.stream.error.file={folder}/derby.log"]),
             "spark.sql.warehouse.dir": str(folder / "spark-warehouse"),
         } | dict(settings or {}))
-        environment = jvm.ENVIRONMENT | {"SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
-                                         "JAVA_HOME": jvm.java_home(17),
-                                         "PYTHONPATH": str(pathlib.Path(__file__).parents[1])}  # For spark_udfs.
+        environment = jvm.ENVIRONMENT | jvm.spark_environment() | {
+            "PYSPARK_PYTHON": sys.executable, "PYTHONPATH": str(pathlib.Path(__file__).parents[1])}  # For spark_udfs.
         with mock.patch.dict(os.environ, environment):  # PySpark has no parameter for the JVM's environment.
             self.session = builder.getOrCreate()
         self.gateway = self.session.sparkContext._gateway

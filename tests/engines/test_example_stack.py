@@ -25,8 +25,7 @@ def run_spark_sql(folder, endpoint, credential):
     home = pathlib.Path(pyspark.__file__).parent
     # No AWS_ variables supply keys or a region: the container has none either.
     environment = {"PATH": os.environ["PATH"], "LANG": "C.UTF-8", "AWS_EC2_METADATA_DISABLED": "true",
-                   "SPARK_HOME": home, "SPARK_CONF_DIR": settings, "SPARK_LOCAL_IP": "127.0.0.1",
-                   "JAVA_HOME": jvm.java_home(17),
+                   "SPARK_HOME": home, "SPARK_CONF_DIR": settings, **jvm.spark_environment(),
                    "DEFAULT_ARTIFACT_REPOSITORY": jars.CACHE.as_uri(), "LAKE_CREDENTIAL": credential}
     script = example_stack.readme_command(r"spark-sql -f /opt/spark/conf/(\S+)")
     java_options = " ".join([*jvm.SHORT_RUN_FLAGS, f"-Djava.io.tmpdir={folder}", f"-Duser.home={folder}"])

@@ -27,7 +27,7 @@ class Spark:
         with open(self.errors, "wb") as errors:
             self.process = subprocess.Popen([sys.executable, str(HERE / "spark_jobs.py"), format, jars], stdin=subprocess.PIPE,
                                             stdout=subprocess.PIPE, stderr=errors, text=True, cwd=folder,
-                                            env=client_environment(server, folder, {"JAVA_HOME": jvm.java_home(17)}))
+                                            env=client_environment(server, folder, jvm.spark_environment()))
         self.finish(("ready",))
 
     def begin(self, job, bucket, endpoint=""):

@@ -68,8 +68,7 @@ def spark(page, tmp_path):
     jvm.write_properties(tmp_path / "spark-defaults.conf", spark_sql.SETTINGS | page.properties("Iceberg") | {
         "spark.driver.extraClassPath": ":".join(map(str, jars.fetch(spark_sql.JARS))),
         "spark.driver.extraJavaOptions": " ".join(jvm.isolated_flags(tmp_path))})
-    settings = {"SPARK_CONF_DIR": str(tmp_path), "SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable,
-                "JAVA_HOME": jvm.java_home(17)}
+    settings = jvm.spark_environment() | {"SPARK_CONF_DIR": str(tmp_path), "PYSPARK_PYTHON": sys.executable}
     return lambda *statements: printed_rows([PROJECTS / "unity/spark_statements.py", *statements], tmp_path, settings)
 
 
