@@ -1,8 +1,9 @@
 """The stores of the tests of replication rules, and changes that these tests share."""
 
-
+import contextlib
 import io
 import shutil
+import threading
 
 import pytest
 from boto3.s3.transfer import TransferConfig
@@ -52,6 +53,27 @@ def any_store(request):
 def proxy(remote):
     with StoreProxy(remote) as started:
         yield started
+
+
+@contextlib.contextmanager
+def in_one_batch(link, proxy, script):
+    """The changes of the block are sent as one batch, to `script`. They follow an outage, and the new object `first`.
+
+    The upload of `first` fails only after the block, so no batch can be read while the block runs.
+    """
+    held, written = threading.Event(), threading.Event()
+
+    def fail_late(_):
+        held.set()
+        written.wait(60)
+        return s3_error(500, "InternalError")
+
+    proxy.script = fail_late
+    link.put("first")
+    assert held.wait(60)
+    yield
+    proxy.script = script
+    written.set()
 
 
 def reject(proxy, matches, status=403, code="AccessDenied"):

@@ -5,7 +5,7 @@ import threading
 
 from harness import replication_stores
 from harness.bucket_replication import MARK, Link, put_rules, rule
-from harness.replication_stores import FLAGS, MIB, heal, put_in_parts, reject
+from harness.replication_stores import FLAGS, MIB, heal, in_one_batch, put_in_parts, reject
 from harness.sites import eventually
 from harness.tier_proxy import s3_error
 from harness.wire import Answer
@@ -117,13 +117,10 @@ def test_commit_files_and_delete_markers_wait_for_a_slow_upload(source, remote, 
     link = Link(source, remote, url=proxy.url).configure()
     link.put("t/old")
     link.settle()
-    written, release = threading.Event(), threading.Event()
+    release = threading.Event()
     commits = ["t/_delta_log/1.json", "t/metadata/v1.metadata.json", "t/metadata/version-hint.text", "t/.hoodie/1"]
 
     def script(request):
-        """An outage first, so that all changes are in one batch."""
-        if not written.is_set():
-            return s3_error(500, "InternalError")
         if request.method == "PUT" and request.path.endswith("t/slow"):
             release.wait(60)
         if request.method == "DELETE":
@@ -131,14 +128,13 @@ def test_commit_files_and_delete_markers_wait_for_a_slow_upload(source, remote, 
         return None
 
     before_delete = []
-    proxy.script = script
-    for key in ["t/slow", *commits]:
-        link.put(key)
-    link.s3.delete_object(Bucket=link.bucket, Key="t/old")
-    link.put("t/later")
-    written.set()
-    eventually(lambda: "t/later" in link.replicas())
-    assert set(link.replicas()) == {"t/old", "t/later"}
+    with in_one_batch(link, proxy, script):
+        for key in ["t/slow", *commits]:
+            link.put(key)
+        link.s3.delete_object(Bucket=link.bucket, Key="t/old")
+        link.put("t/later")
+    eventually(lambda: {"first", "t/later"} <= set(link.replicas()))
+    assert set(link.replicas()) == {"t/old", "first", "t/later"}
     assert link.status("t/slow") == "PENDING"
     release.set()
     link.settle()

@@ -7,9 +7,9 @@ import pytest
 from harness import replication_stores
 from harness.bucket_replication import Link
 from harness.long_link import LongLink
-from harness.replication_stores import MIB
+from harness.replication_stores import MIB, in_one_batch
 from harness.sites import eventually
-from harness.tier_proxy import Hold, s3_error
+from harness.tier_proxy import Hold
 
 source, remote, proxy = replication_stores.source, replication_stores.remote, replication_stores.proxy
 
@@ -66,12 +66,10 @@ def test_uploads_fill_the_window_and_no_more(source, remote, proxy, wire, size, 
 
 def test_only_the_markers_of_data_files_overtake_each_other(source, remote, proxy):
     link = Link(source, remote, url=proxy.url).configure()
-    written, release, arrived = threading.Event(), threading.Event(), []
+    release, arrived = threading.Event(), []
 
     def script(request):
-        """An outage first, so that all changes are in one batch. After it, a marker begins with a HEAD."""
-        if not written.is_set():
-            return s3_error(500, "InternalError")
+        """After an outage, a marker begins with a HEAD."""
         key = request.path.removeprefix(f"/{link.destination}").lstrip("/")
         if key and key not in arrived:
             arrived.append(key)
@@ -79,14 +77,11 @@ def test_only_the_markers_of_data_files_overtake_each_other(source, remote, prox
             release.wait(50)
         return None
 
-    proxy.script = script
-    link.put("first")
-    link.wait_for(lambda row: row["last_error"])
-    delete(link, "slow")
-    link.put("between")
-    delete(link, "fast", "t/_delta_log/0.json", "t/part-0")
-    link.put("last")
-    written.set()
+    with in_one_batch(link, proxy, script):
+        delete(link, "slow")
+        link.put("between")
+        delete(link, "fast", "t/_delta_log/0.json", "t/part-0")
+        link.put("last")
     eventually(lambda: {"slow", "fast"} <= set(arrived) and "last" in link.replicas())
     assert set(arrived) == {"first", "slow", "between", "fast", "last"}
     release.set()
@@ -100,24 +95,19 @@ def test_a_marker_waits_until_the_upload_of_its_key_cannot_be_repeated(source, r
     link.put("slow")  # After an outage, a marker is sent only if the target has its key.
     link.put("old")
     link.settle()
-    written, release, deleted = threading.Event(), threading.Event(), []
+    release, deleted = threading.Event(), []
 
     def script(request):
-        if not written.is_set():
-            return s3_error(500, "InternalError")
         if request.path.endswith("/slow"):
             release.wait(50)
         if request.method == "DELETE":
             deleted.append(request.path.rpartition("/")[2])
         return None
 
-    proxy.script = script
-    link.put("first")
-    link.wait_for(lambda row: row["last_error"])
-    delete(link, "slow")
-    link.put("brief")
-    delete(link, "brief", "old")
-    written.set()
+    with in_one_batch(link, proxy, script):
+        delete(link, "slow")
+        link.put("brief")
+        delete(link, "brief", "old")
     eventually(lambda: "old" in deleted)
     assert deleted == ["old"]
     release.set()
