@@ -14,6 +14,11 @@ using std::chrono::seconds;
 
 bool too_far(std::chrono::milliseconds ahead) { return std::chrono::abs(ahead) > ClockComparison::kApartMax; }
 
+/// A report ages by the steady clock, so that a step of this node's own clock shows before the next heartbeat.
+std::chrono::milliseconds time_after(UnixMs reported_ms, std::chrono::steady_clock::duration age) {
+  return std::chrono::milliseconds(reported_ms) + duration_cast<std::chrono::milliseconds>(age);
+}
+
 }  // namespace
 
 bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
@@ -32,11 +37,13 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
 }
 
 std::map<NodeId, seconds> ClockComparison::ahead() const {
+  const std::chrono::milliseconds own(clock_.now_unix_ms());
   const auto now = clock_.steady_now();
   const std::lock_guard lock(mutex_);
   std::map<NodeId, seconds> ahead;
   for (const auto& [node, said] : nodes_) {
-    if (now - said.at <= kHeardWithin) ahead.emplace(node, duration_cast<seconds>(said.ahead));
+    if (now - said.at > kHeardWithin) continue;
+    ahead.emplace(node, duration_cast<seconds>(time_after(said.unix_ms, now - said.at) - own));
   }
   return ahead;
 }
@@ -48,10 +55,9 @@ UnixMs ClockComparison::now_unix_ms() const {
   const auto now = clock_.steady_now();
   std::vector<UnixMs> times{own};
   {
-    // By the steady clock, so that a step of this node's own clock shows at once.
     const std::lock_guard lock(mutex_);
     for (const auto& [node, said] : nodes_) {
-      if (now - said.at <= kHeardWithin) times.push_back(said.unix_ms + (now - said.at) / std::chrono::milliseconds(1));
+      if (now - said.at <= kHeardWithin) times.push_back(time_after(said.unix_ms, now - said.at).count());
     }
   }
   std::ranges::sort(times);

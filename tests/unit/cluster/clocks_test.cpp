@@ -9,11 +9,12 @@ using namespace std::chrono_literals;
 
 class SetClock final : public Clock {
  public:
-  UnixMs now_unix_ms() const override { return 1'800'000'000'000 + passed.count(); }
+  UnixMs now_unix_ms() const override { return 1'800'000'000'000 + (passed + step).count(); }
   std::chrono::steady_clock::time_point steady_now() const override {
     return std::chrono::steady_clock::time_point(passed);
   }
   std::chrono::milliseconds passed = 1h;
+  std::chrono::milliseconds step = 0s;
 };
 
 struct Clocks : testing::Test {
@@ -47,6 +48,17 @@ TEST_F(Clocks, GiveTheTimeOfMostNodes) {
   EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms()) << "two against two";
   hear(3, 1s);
   EXPECT_EQ(clocks.now_unix_ms(), clock.now_unix_ms()) << "node 2 is the outlier";
+}
+
+TEST_F(Clocks, ShowAStepOfTheOwnClockBeforeTheNextHeartbeat) {
+  hear(2, 0s);
+  hear(3, 30s);
+  clock.passed += 500ms;
+  clock.step = 1h;
+  EXPECT_EQ(clocks.ahead(), (std::map<NodeId, std::chrono::seconds>{{NodeId{2}, -1h}, {NodeId{3}, 30s - 1h}}));
+  hear(2, -1h);
+  clock.step = 0s;
+  EXPECT_EQ(clocks.apart(), 30s) << "and its correction";
 }
 
 TEST_F(Clocks, OfNodesThatSayNothingAreNotKnown) {
