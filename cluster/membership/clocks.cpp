@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <ranges>
 #include <vector>
 
 #include "firn/base/log.h"
@@ -14,11 +15,6 @@ using std::chrono::seconds;
 
 bool too_far(std::chrono::milliseconds ahead) { return std::chrono::abs(ahead) > ClockComparison::kApartMax; }
 
-/// A report ages by the steady clock, so that a step of this node's own clock shows before the next heartbeat.
-std::chrono::milliseconds time_after(UnixMs reported_ms, std::chrono::steady_clock::duration age) {
-  return std::chrono::milliseconds(reported_ms) + duration_cast<std::chrono::milliseconds>(age);
-}
-
 }  // namespace
 
 bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
@@ -26,8 +22,8 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
   const std::chrono::milliseconds ahead(static_cast<UnixMs>(unix_ms) - clock_.now_unix_ms());
   const std::lock_guard lock(mutex_);
   const auto before = nodes_.find(node);
-  const bool was_too_far = before != nodes_.end() && too_far(before->second.ahead);
-  nodes_.insert_or_assign(node, Said{ahead, clock_.steady_now(), static_cast<UnixMs>(unix_ms)});
+  const bool was_too_far = before != nodes_.end() && before->second.too_far;
+  nodes_.insert_or_assign(node, Said{too_far(ahead), clock_.steady_now(), static_cast<UnixMs>(unix_ms)});
   if (!too_far(ahead) || was_too_far) return false;
   log::warn(
       "the clock of node {} is {} seconds {} this node's: synchronise the clocks; a node that is 15 minutes off "
@@ -36,14 +32,22 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
   return true;
 }
 
-std::map<NodeId, seconds> ClockComparison::ahead() const {
-  const std::chrono::milliseconds own(clock_.now_unix_ms());
+std::map<NodeId, UnixMs> ClockComparison::times_of_others() const {
   const auto now = clock_.steady_now();
   const std::lock_guard lock(mutex_);
-  std::map<NodeId, seconds> ahead;
+  std::map<NodeId, UnixMs> times;
   for (const auto& [node, said] : nodes_) {
-    if (now - said.at > kHeardWithin) continue;
-    ahead.emplace(node, duration_cast<seconds>(time_after(said.unix_ms, now - said.at) - own));
+    const auto age = duration_cast<std::chrono::milliseconds>(now - said.at);
+    if (age <= kHeardWithin) times.emplace(node, said.unix_ms + age.count());
+  }
+  return times;
+}
+
+std::map<NodeId, seconds> ClockComparison::ahead() const {
+  const UnixMs own = clock_.now_unix_ms();
+  std::map<NodeId, seconds> ahead;
+  for (const auto& [node, time] : times_of_others()) {
+    ahead.emplace(node, duration_cast<seconds>(std::chrono::milliseconds(time - own)));
   }
   return ahead;
 }
@@ -52,14 +56,8 @@ UnixMs ClockComparison::now_unix_ms() const {
   // Longer than a heartbeat is under way, and far below the minute that Iceberg tolerates.
   constexpr UnixMs kAgreementMs = 5'000;
   const UnixMs own = clock_.now_unix_ms();
-  const auto now = clock_.steady_now();
   std::vector<UnixMs> times{own};
-  {
-    const std::lock_guard lock(mutex_);
-    for (const auto& [node, said] : nodes_) {
-      if (now - said.at <= kHeardWithin) times.push_back(time_after(said.unix_ms, now - said.at).count());
-    }
-  }
+  times.append_range(times_of_others() | std::views::values);
   std::ranges::sort(times);
   const UnixMs median = times[times.size() / 2];
   const auto agrees = [median](UnixMs time) { return std::abs(time - median) <= kAgreementMs; };

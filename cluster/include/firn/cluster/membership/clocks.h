@@ -37,10 +37,13 @@ class ClockComparison final : public Clock {
 
  private:
   struct Said {
-    std::chrono::milliseconds ahead{0};
+    bool too_far = false;
     std::chrono::steady_clock::time_point at;
     UnixMs unix_ms = 0;
   };
+  /// Reports age by the steady clock, so that a step of this node's own clock shows before the next heartbeat.
+  std::map<NodeId, UnixMs> times_of_others() const;
+
   const Clock& clock_;
   mutable std::mutex mutex_;
   std::map<NodeId, Said> nodes_;  // Guarded by mutex_.
