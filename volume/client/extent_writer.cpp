@@ -14,7 +14,7 @@ namespace {
 /// The records in flight, besides the one being filled and the parity. A full 4+2 stripe, so that the next can be
 /// received while all six drives are busy.
 constexpr std::uint64_t kChunksInFlight = 6;
-constexpr std::uint64_t kAppendingBytesMax = kChunksInFlight * (kPageBytes + kChunkBytesMax);
+constexpr std::uint64_t kAppendingBytesMax = kChunksInFlight * kRecordBytesMax;
 
 /// Up to this chunk size a stripe (1 MiB of data at k = 4) takes memory for all its records at once, and an extent that
 /// is one such stripe goes to the drives in one go, append and sync in one step per drive.

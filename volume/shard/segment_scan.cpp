@@ -12,7 +12,7 @@ namespace {
 constexpr std::uint64_t kScanReadBytes = 2ULL << 20;
 /// Walking headers alone skips payloads: small pieces, so that large records are not read for nothing.
 constexpr std::uint64_t kHeaderReadBytes = 64ULL << 10;
-static_assert(kScanReadBytes >= kPageBytes + kChunkBytesMax, "a whole record must fit");
+static_assert(kScanReadBytes >= kRecordBytesMax, "a whole record must fit");
 /// A power loss may leave a few unreadable sectors. More indicate a broken drive, which may take seconds for each.
 constexpr unsigned kUnreadablePlacesMax = 16;
 

@@ -18,7 +18,7 @@ namespace firn::volume::wire {
 inline constexpr std::uint32_t kFrameMagic = 0x31505346U;  // "FSP1", little endian.
 inline constexpr std::uint8_t kFrameVersion = 1;
 inline constexpr std::uint32_t kBodyBytesMax = 64U << 10;
-inline constexpr std::uint32_t kPayloadBytesMax = kPageBytes + kChunkBytesMax;
+inline constexpr std::uint32_t kPayloadBytesMax = kRecordBytesMax;
 /// The body size limit for an unauthenticated peer.
 inline constexpr std::uint32_t kHandshakeBodyBytesMax = 256;
 inline constexpr std::size_t kFailureTextBytesMax = 512;

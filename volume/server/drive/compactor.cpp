@@ -26,8 +26,7 @@ constexpr std::chrono::seconds kRestWhenFull{1};
 
 /// With this many bytes of records, a segment may have no room for the next one. Its copy would be no fuller.
 constexpr std::uint64_t full_bytes(std::uint64_t segment_bytes) {
-  const std::uint64_t record_bytes_max = kPageBytes + kChunkBytesMax;
-  return segment_bytes - kFirstRecordOffset - record_bytes_max - summary_and_footer_bytes(segment_bytes / kPageBytes);
+  return segment_bytes - kFirstRecordOffset - kRecordBytesMax - summary_and_footer_bytes(segment_bytes / kPageBytes);
 }
 
 }  // namespace

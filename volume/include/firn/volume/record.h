@@ -17,6 +17,7 @@ static_assert(std::endian::native == std::endian::little, "add byte swaps before
 inline constexpr std::uint32_t kChunkBytesMax = 1U << 20;
 inline constexpr std::uint32_t kBlockBytes = kPageBytes;  ///< Unit of verification: one checksum per block.
 inline constexpr std::uint32_t kBlocksMax = kChunkBytesMax / kBlockBytes;
+inline constexpr std::uint32_t kRecordBytesMax = kPageBytes + kChunkBytesMax;  ///< A header page and a whole chunk.
 inline constexpr std::uint16_t kRecordVersion = 1;
 inline constexpr std::uint64_t kRecordMagic = 0x0D5243524E524946ULL;  // "FIRNRCR\r", little endian.
 
