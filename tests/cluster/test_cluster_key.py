@@ -10,11 +10,13 @@ from harness.steady_clients import SteadyClients, default_client
 NEW_KEY = "another-cluster-key-2"
 
 
-def restart_with(cluster, node, **variables):
+def restart_with(clients, node, **variables):
     node.environment.pop("FIRN_ACCEPTED_CLUSTER_KEY", None)
     node.environment |= variables
+    clients.up.discard(node)  # A node that is starting returns 503, so a load balancer avoids it.
     node.restart()
-    cluster.wait_until_whole()
+    clients.up.add(node)
+    clients.cluster.wait_until_whole()
 
 
 @pytest.mark.faults_only
@@ -26,13 +28,13 @@ def test_the_key_changes_while_serving_and_the_old_one_ends(make_cluster, seed):
     clients = SteadyClients(cluster, "data", seed, make_client=default_client, pause=0.2)
     clients.wait_for_more(4)
     for node in cluster.nodes:
-        restart_with(cluster, node, FIRN_CLUSTER_KEY=NEW_KEY, FIRN_ACCEPTED_CLUSTER_KEY=CLUSTER_KEY)
+        restart_with(clients, node, FIRN_CLUSTER_KEY=NEW_KEY, FIRN_ACCEPTED_CLUSTER_KEY=CLUSTER_KEY)
         clients.wait_for_more(4)
         if node is first:
             assert "Keep it" in health.raised(first, "cluster_key_accepted")["message"]
     cluster.wait_until(lambda: "nothing needs" in health.raised(first, "cluster_key_accepted")["message"], 60)
     for node in cluster.nodes:
-        restart_with(cluster, node)
+        restart_with(clients, node)
         clients.wait_for_more(4)
     clients.finish()
     clients.check(first)

@@ -112,7 +112,6 @@ class FirnServer:
         self.binary = find_binary()
         self.log_path = self.root / "firnd.log"
         self.process = None
-        self.ready_process = None  # The last process that `await_ready` has seen ready.
         self.console_url = None
 
     @property
@@ -184,7 +183,6 @@ class FirnServer:
             if self.process.poll() is not None:
                 raise DidNotStart(f"firnd ended with {self.process.returncode}:\n{self.log_tail()}")
             if self.health("/firn/health/ready") == 200:
-                self.ready_process = self.process
                 return self
             time.sleep(min(0.01 + waited / 10, 0.25))
         self.kill()

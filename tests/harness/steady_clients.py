@@ -52,15 +52,15 @@ class SteadyClients(ClientThreads):
         node = None
         for last in (False, False, True):
             node = self.one_up(rng, avoid=node)
-            process = node.ready_process
+            process = node.process
             try:
                 return call(self.client(clients, node))
             except (HTTPClientError, BotoConnectionError):
                 if last:
                     raise
             except ClientError as failure:
-                # A request or its retry can reach the node's next process before that is ready.
-                # A load balancer would have sent it to another node.
+                # The SDK retries at the same address, so it can reach the node's next process before that is ready.
+                # A load balancer would have sent the retry to another node.
                 if last or node.process is process or failure.response["Error"]["Code"] != "ServiceUnavailable":
                     raise
 
