@@ -23,6 +23,7 @@ constexpr std::array kReleases{
     Release{"released/0.2.0.txt", "4f09941490be47e76e5e23ddfab3bef64adf5b6eed72f6b622181e1a51eeda92"},
     Release{"released/0.3.0.txt", "1ee1d3b06b1dbb16f019d394f81c2f11e65a45ba6dba531cf0efcfb42ef62a22"},
     Release{"released/0.4.0.txt", "dab2381820389db883036515005f37806c5ef98ccda7d76a3d7f22a8813d70f1"},
+    Release{"released/0.5.0.txt", "c86353a4b83aa08d5c35748bcd6f06ea260350bd59a07add9fa58526acade7bb"},
 };
 
 std::filesystem::path format_file(const char* name) {
