@@ -26,9 +26,24 @@ add_custom_command(
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
   COMMENT "Building the Rust library firn_raft"
   VERBATIM)
+
+set(raft_linkage STATIC)
+if(FIRN_SANITIZER STREQUAL "thread")
+  # ThreadSanitizer cannot see Rust's locks, so Rust's calls of memcpy and free look like races. Suppressing each
+  # report is very slow. It can ignore the calls instead, but only those of a shared library.
+  set(raft_shared ${CMAKE_CURRENT_BINARY_DIR}/libfirn_raft.so)
+  add_custom_command(
+    OUTPUT ${raft_shared}
+    COMMAND ${CMAKE_CXX_COMPILER} -shared -fuse-ld=lld -Wl,-soname,libfirn_raft.so -Wl,--undefined-glob=firn_raft_*
+            -o ${raft_shared} ${raft_library}
+    DEPENDS ${raft_library}
+    VERBATIM)
+  set(raft_library ${raft_shared})
+  set(raft_linkage SHARED)
+endif()
 add_custom_target(raft_build DEPENDS ${raft_library})
 
-add_library(raft::raft STATIC IMPORTED GLOBAL)
+add_library(raft::raft ${raft_linkage} IMPORTED GLOBAL)
 set_target_properties(raft::raft PROPERTIES
   IMPORTED_LOCATION ${raft_library}
   INTERFACE_INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/include
