@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <ranges>
 #include <vector>
 
 #include "firn/base/log.h"
@@ -57,7 +56,7 @@ UnixMs ClockComparison::now_unix_ms() const {
   constexpr UnixMs kAgreementMs = 5'000;
   const UnixMs own = clock_.now_unix_ms();
   std::vector<UnixMs> times{own};
-  times.append_range(times_of_others() | std::views::values);
+  for (const auto& [node, time] : times_of_others()) times.push_back(time);
   std::ranges::sort(times);
   const UnixMs median = times[times.size() / 2];
   const auto agrees = [median](UnixMs time) { return std::abs(time - median) <= kAgreementMs; };
