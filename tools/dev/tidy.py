@@ -124,11 +124,19 @@ def local_includes(path, include_dirs, memo={}):
     return memo[path]
 
 
+@functools.cache
+def library_flag(compiler: str) -> str:
+    """Selects the compiler's C++ library. A configuration file may name it, which clang-tidy does not read."""
+    libgcc = subprocess.check_output([compiler, "-print-libgcc-file-name"], text=True).strip()
+    return f"--extra-arg=--gcc-install-dir={pathlib.Path(libgcc).parent}"
+
+
 class Source:
     """An entry of compile_commands.json."""
 
     def __init__(self, entry):
         self.path, self.command = pathlib.Path(entry["file"]), entry["command"]
+        self.flags = [*TIDY_FLAGS, library_flag(self.command.split()[0])]
 
     @functools.cached_property
     def inputs(self):
@@ -148,7 +156,7 @@ class Source:
     def verdict(self):
         """This file exists if the source has passed. Its name does not depend on the checkout's path."""
         digest = hashlib.sha256(content_hash(ROOT / ".clang-tidy") + content_hash(REQUIREMENTS))
-        digest.update(" ".join([*TIDY_FLAGS, self.command.replace(str(ROOT), ".")]).encode())
+        digest.update(" ".join([*self.flags, self.command.replace(str(ROOT), ".")]).encode())
         for name, path in sorted((str(path).removeprefix(f"{ROOT}/"), path) for path in self.inputs):
             digest.update(name.encode() + content_hash(path))
         return CACHE / digest.hexdigest()
@@ -164,7 +172,8 @@ class Source:
 def tidy(batch):
     """The findings of clang-tidy. It reads the sources as one, because most of its time goes into their headers."""
     others = [f"--extra-arg={word}" for source in batch[1:] for word in ("-include", source.path)]
-    run = subprocess.run([CLANG_TIDY, "-p", BUILD, *TIDY_FLAGS, *others, batch[0].path], capture_output=True, text=True)
+    command = [CLANG_TIDY, "-p", BUILD, *batch[0].flags, *others, batch[0].path]
+    run = subprocess.run(command, capture_output=True, text=True)
     if run.returncode == 0:
         for source in batch:
             source.verdict.touch()
