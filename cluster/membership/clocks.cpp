@@ -31,13 +31,14 @@ bool ClockComparison::heard(NodeId node, std::uint64_t unix_ms) {
   return true;
 }
 
-std::map<NodeId, UnixMs> ClockComparison::times_of_others() const {
+std::vector<std::pair<NodeId, UnixMs>> ClockComparison::times_of_others() const {
   const auto now = clock_.steady_now();
   const std::lock_guard lock(mutex_);
-  std::map<NodeId, UnixMs> times;
+  std::vector<std::pair<NodeId, UnixMs>> times;
+  times.reserve(nodes_.size());
   for (const auto& [node, said] : nodes_) {
     const auto age = duration_cast<std::chrono::milliseconds>(now - said.at);
-    if (age <= kHeardWithin) times.emplace(node, said.unix_ms + age.count());
+    if (age <= kHeardWithin) times.emplace_back(node, said.unix_ms + age.count());
   }
   return times;
 }

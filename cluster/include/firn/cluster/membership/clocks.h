@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
+#include <utility>
+#include <vector>
 
 #include "firn/base/clock.h"
 #include "firn/base/ids.h"
@@ -42,7 +44,7 @@ class ClockComparison final : public Clock {
     UnixMs unix_ms = 0;
   };
   /// Reports age by the steady clock, so that a step of this node's own clock shows before the next heartbeat.
-  std::map<NodeId, UnixMs> times_of_others() const;
+  std::vector<std::pair<NodeId, UnixMs>> times_of_others() const;
 
   const Clock& clock_;
   mutable std::mutex mutex_;
