@@ -13,9 +13,8 @@ NEW_KEY = "another-cluster-key-2"
 def restart_with(clients, node, **variables):
     node.environment.pop("FIRN_ACCEPTED_CLUSTER_KEY", None)
     node.environment |= variables
-    clients.up.discard(node)  # A node that is starting returns 503, so a load balancer avoids it.
-    node.restart()
-    clients.up.add(node)
+    with clients.avoiding(node):
+        node.restart()
     clients.cluster.wait_until_whole()
 
 

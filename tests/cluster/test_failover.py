@@ -26,13 +26,12 @@ def test_writes_go_on_soon_after_the_leader_is_killed(clients, full):
     pauses = {INLINE: [], STRIPED: []}
     for _ in range(12 if full else 1):
         leader = clients.cluster.leader()
-        clients.up.discard(leader)
-        instant = time.monotonic()
-        leader.kill()
-        for size, seen in pauses.items():
-            seen.append(round(clients.first_after(instant, size), 2))
-        leader.start(60)
-        clients.up.add(leader)
+        with clients.avoiding(leader):
+            instant = time.monotonic()
+            leader.kill()
+            for size, seen in pauses.items():
+                seen.append(round(clients.first_after(instant, size), 2))
+            leader.start(60)
         clients.cluster.wait_until_whole()
     clients.stop()
     medians = {size: statistics.median(seen) for size, seen in pauses.items()}
@@ -47,10 +46,9 @@ def test_no_request_fails_while_nodes_are_restarted_one_after_another(clients, f
     for _ in range(3 if full else 1):
         for node in clients.cluster.nodes:
             node.ask_to_stop()
-            clients.up.discard(node)
-            assert node.stop(60) == 0
-            node.start(60)
-            clients.up.add(node)
+            with clients.avoiding(node):
+                assert node.stop(60) == 0
+                node.start(60)
             clients.wait_for_more(5)
     clients.finish()
     clients.cluster.wait_until_whole()

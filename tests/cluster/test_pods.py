@@ -61,13 +61,13 @@ def test_a_stateful_set_grows_from_four_nodes_to_six(make_pods, serve, restarted
             pods.tell(added)
             if restarted == 0:
                 clients.up |= {each.await_ready(60) for each in added}
-        clients.up.discard(node)
-        assert node.stop(60) == 0
-        pods.update(node)
-        pods.move(node)
-        node.launch()
-        pods.tell([node])
-        clients.up.add(node.await_ready(60))
+        with clients.avoiding(node):
+            assert node.stop(60) == 0
+            pods.update(node)
+            pods.move(node)
+            node.launch()
+            pods.tell([node])
+            node.await_ready(60)
     clients.up |= {each.await_ready(60) for each in added}
     cluster.wait_until(lambda: cluster.drives_in() == 12, 60)
     clients.finish()

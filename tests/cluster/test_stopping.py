@@ -51,12 +51,11 @@ def test_no_request_is_refused_while_nodes_are_stopped_one_after_another(make_cl
         clients.wait_for_more(10)
         for node in [leader] + [node for node in cluster.nodes if node is not leader]:
             node.ask_to_stop()
-            clients.up.discard(node)
-            assert node.stop(60) == 0
-            clients.wait_for_more(10)
-            node.start(60)
-            cluster.wait_until(lambda: cluster.drives_in() == 8, 60)
-            clients.up.add(node)
+            with clients.avoiding(node):
+                assert node.stop(60) == 0
+                clients.wait_for_more(10)
+                node.start(60)
+                cluster.wait_until(lambda: cluster.drives_in() == 8, 60)
             clients.wait_for_more(10)
     finally:
         clients.stop()

@@ -80,12 +80,11 @@ def test_twenty_rolling_restarts_refuse_no_request_and_form_few_sets(make_cluste
         for turn in range(20):
             node = cluster.nodes[turn % 3]
             node.ask_to_stop()
-            clients.up.discard(node)
-            assert node.stop(60) == 0
-            clients.wait_for_more(5)
-            node.start(60)
-            cluster.wait_until(lambda: cluster.drives_in() == 6, 60)
-            clients.up.add(node)
+            with clients.avoiding(node):
+                assert node.stop(60) == 0
+                clients.wait_for_more(5)
+                node.start(60)
+                cluster.wait_until(lambda: cluster.drives_in() == 6, 60)
         clients.finish()
     finally:
         clients.stop()

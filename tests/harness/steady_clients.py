@@ -1,5 +1,6 @@
 """Applications that go on while nodes come and go: an SDK as it is by default, behind what sends requests to nodes that are up."""
 
+import contextlib
 import hashlib
 import random
 import time
@@ -73,6 +74,13 @@ class SteadyClients(ClientThreads):
     def one_up(self, rng, avoid=None):
         up = sorted(self.up, key=lambda node: node.number)
         return rng.choice([node for node in up if node is not avoid] or up)
+
+    @contextlib.contextmanager
+    def avoiding(self, node):
+        """Sends no new request to the node, as a load balancer does until a restarted node is ready."""
+        self.up.discard(node)
+        yield
+        self.up.add(node)
 
     def finish(self):
         """Ends; no request may have failed."""

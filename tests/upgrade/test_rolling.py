@@ -19,14 +19,13 @@ def exchange(clients, nodes, binary, writes_while_down):
     cluster = clients.cluster
     for node in nodes:
         node.ask_to_stop()
-        clients.up.discard(node)
-        assert node.stop(60) == 0
-        if writes_while_down:
-            clients.wait_for_more(writes_while_down)
-        node.binary = binary
-        node.start(60)
-        cluster.wait_until_whole()
-        clients.up.add(node)
+        with clients.avoiding(node):
+            assert node.stop(60) == 0
+            if writes_while_down:
+                clients.wait_for_more(writes_while_down)
+            node.binary = binary
+            node.start(60)
+            cluster.wait_until_whole()
         clients.wait_for_more(20)
 
 
