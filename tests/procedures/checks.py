@@ -92,7 +92,7 @@ def check_serving(trial, store, nodes):
 def check_if_healthy(trial, store, removed=None):
     """In the middle of a fault or a procedure, an empty health list still promises every version but those removed."""
     server = trial.rng_of_checks.choice(store.running())
-    if store is not trial.writer or status_of(server)["problems"]:
+    if store is not trial.writer or problems_of(store, server):
         return
     wire = server.wire()
     for client in trial.object_clients:
@@ -127,6 +127,12 @@ def check_without_two_drives(trial, store):
 
 def status_of(server):
     return patiently(lambda: json.loads(expect(server.wire().get("/firn/admin/v1/status")).body))
+
+
+def problems_of(store, server):
+    """After a full volume, `backup_not_whole` rightly stays until the next scheduled backup, which is hours away."""
+    listed = status_of(server)["problems"]
+    return [each for each in listed if not (store.was_full and each["code"] == "backup_not_whole")]
 
 
 def returned_buckets(wire):

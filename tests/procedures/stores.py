@@ -71,6 +71,7 @@ class Store(Site):
         self.keys, self.rotations = ["key-0"], 0
         self.backup = self.snapshot = None
         self.out = []
+        self.was_full = False
         # For each client, the oldest of its states that this site can have.
         self.oldest = {}
         # The backup or snapshot that this site went back to, until the sites are in sync again.

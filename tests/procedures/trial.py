@@ -128,7 +128,7 @@ class Trial:
         server, problems = self.rng_of_checks.choice(store.nodes), []
 
         def is_healthy():
-            problems[:] = checks.status_of(server)["problems"]
+            problems[:] = checks.problems_of(store, server)
             for problem in problems:
                 self.apply_remedy(store, problem)
             return not problems
