@@ -71,6 +71,13 @@ std::string not_ready(const Newcomer& self, const Answers& answers) {
   return why;
 }
 
+/// Whether members respond, but none has finished its start. Their maps may be outdated, so they name no drives.
+bool members_are_starting(const Answers& answers) {
+  const auto is_member = [](const auto& each) { return each.second && each.second->begun; };
+  const auto has_started = [](const auto& each) { return each.second && each.second->state != NodeState::inactive; };
+  return std::ranges::any_of(answers, is_member) && std::ranges::none_of(answers, has_started);
+}
+
 Result<> check_shape(erasure::Shape shape, std::size_t nodes) {
   if (domains_suffice(nodes, shape)) return {};
   const auto most = (shape.total() + nodes - 1) / nodes;
@@ -171,6 +178,9 @@ Result<FormingStep> next_step(const Newcomer& self, const Answers& answers) {
                      "to this node, copy its contents elsewhere and start the node with an empty one");
     }
     if (answer && answer->cluster != Uuid{} && !answer->yours.empty()) return join(self, *answer);
+  }
+  if (members_are_starting(answers)) {
+    return wait_for("no member that responds has a metadata quorum yet: start the others, or run `firn recover`");
   }
   if (self.node == kFirstNode) return begin(self, answers);
   if (std::ranges::any_of(answers, [](const auto& each) { return each.second && each.second->recovered; })) {

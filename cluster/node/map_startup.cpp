@@ -99,6 +99,7 @@ Task<PendingDrives> start_cluster_map(const NodeServices& node) {
   // This node's copy is as old as its drives, which may have been replaced while they were unmounted.
   const auto read_map = [&node] { return node.metadata.cluster_map(); };
   CO_TRY_LET(const auto map, co_await until_led<metadata::MapRecord>(read_map, closing));
+  node.cluster->heartbeats().confirm_map(map.version);
   CO_TRY(check_ownership(node, map));
   PendingDrives pending;
   pending.assigned = node.local_drives.assign_unplaced(drives_of_node(map, node.cluster->own()), map);

@@ -140,3 +140,24 @@ def test_a_drive_whose_log_cannot_be_synced_has_a_readable_reason(tmp_path, make
         disks.close()
         disks.remove()
         shutil.rmtree(tmp_path / "second", ignore_errors=True)
+
+
+def test_a_node_without_metadata_ignores_the_outdated_map_of_a_node_that_starts(make_cluster, rng):
+    cluster = make_cluster().start()
+    bodies = fill(cluster, rng, 4)
+    first, joining, third, outdated = cluster.nodes
+    assert outdated.stop(60) == 0
+    add_drive(joining, joining.drives[0].with_name("added"))
+    cluster.kill()
+    forget_metadata(joining)
+    outdated.launch()
+    joining.launch()
+    eventually(lambda: "has a metadata quorum" in joining.log_text() or not joining.is_running(), 120)
+    assert joining.is_running(), joining.log_tail()
+
+    first.launch()
+    third.launch()
+    for node in cluster.nodes:
+        node.await_ready()
+    cluster.wait_until_whole(120)
+    holds(joining, bodies)

@@ -55,6 +55,9 @@ class HeartbeatExchange {
   /// Returns false unless `map` is newer than the last one.
   bool set_map(const metadata::MapRecord& map);
   std::optional<metadata::MapRecord> map() const;
+  /// Records the map version that a leader has returned. A starting node replays older maps, so it tells a peer which
+  /// drives are its own only once it has applied this version.
+  void confirm_map(std::uint64_t version);
 
   /// The heartbeats of nodes that have asked to join and are not in the map yet.
   std::vector<Hello> newcomers() const;
@@ -82,6 +85,7 @@ class HeartbeatExchange {
   std::map<NodeId, Hello> asked_;  ///< Heartbeats from nodes that are not in the map.
   std::vector<std::uint16_t> drive_counts_;
   std::optional<metadata::MapRecord> map_;
+  std::optional<std::uint64_t> confirmed_version_;
   std::function<void(Hello&)> complete_;
   std::set<NodeId> with_same_key_;
   std::optional<NodeReport> report_;
