@@ -132,7 +132,7 @@ def full_node(trial, store):
         return
     trial.check()
     with trial.writing():
-        slowly(lambda: resize(volume))
+        store.fill([volume])
     checks.check_serving(trial, store, others)
     if restarts:
         trial.note(f"  restart node {others[-1].number}")

@@ -356,8 +356,7 @@ def full_volume(trial, store):
     restarts, wire, ballast = trial.rng.random() < 0.5, trial.writer.server.wire(), []
     if not store.volumes:
         return
-    store.was_full = True
-    slowly(lambda: all(map(resize, store.volumes)))
+    store.fill(store.volumes)
     with trial.writing():
         with contextlib.suppress(*NO_RESPONSE):
             while len(ballast) < 6:

@@ -163,6 +163,10 @@ class Store(Site):
         lacks_voters = any(not each["subject"] for each in problems(node, "metadata_degraded"))
         return not lacks_voters and (set(node.drives) & set(self.out) or node.status()["metadata"]["full_size"])
 
+    def fill(self, volumes):
+        self.was_full = True
+        slowly(lambda: all(map(resize, volumes)))
+
     def take_out(self, drive):
         self.out.append(drive)
         drive.rename(self.location(drive))
