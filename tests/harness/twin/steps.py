@@ -122,6 +122,8 @@ class Steps:
             branch = self.record.branches.pop(name)
             if branch.base is self.record.head and self.pair.change("fast_forward", name, subject=branch):
                 self.record.move_main(branch.head, self.pair.clock.now_ms())
+                # The next compaction moves the branch too, and no writer pause keeps it from racing with the removal.
+                self.pair.await_rest()
             self.pair.change("remove_branch", name)
             self.pause()
 
