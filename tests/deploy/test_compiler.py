@@ -5,7 +5,7 @@ import re
 import shutil
 import subprocess
 
-from harness.package import build_directory, run
+from harness.package import build_compiler, run
 from harness.server import REPOSITORY
 
 
@@ -20,7 +20,7 @@ def test_the_compiler_that_miscompiles_coroutines_is_rejected_every_time(tmp_pat
 
 
 def test_the_cache_serves_any_clone_until_its_precompiled_header_changes(tmp_path):
-    (compiler,) = re.findall(r"^CMAKE_CXX_COMPILER:\w+=(.*)", (build_directory() / "CMakeCache.txt").read_text(), re.M)
+    compiler = build_compiler()
     environment = os.environ | {"CCACHE_DIR": str(tmp_path / "cache")}
 
     def write_header(clone, value):

@@ -8,11 +8,10 @@ import subprocess
 
 import pytest
 
-from harness.package import run
+from harness.package import build_compiler, run
 from harness.server import REPOSITORY
 
 TOOLS_PYTHON = REPOSITORY / "build/venv-tools/bin/python"
-COMPILER = shutil.which("clang++-22") or shutil.which("clang++-19")
 
 # A finding of bugprone-sizeof-expression.
 FINDING = "inline int size() { return sizeof(sizeof(int)); }\n"
@@ -43,7 +42,7 @@ class Checkout:
         """The output of tidy.py, with a CMake list and compile commands for the present files."""
         paths = [path for path in self.root.rglob("*") if path.suffix in (".h", ".cpp")]
         commands = [{"directory": str(self.root / "build/tidy"), "file": str(path),
-                     "command": f"{COMPILER} -std=c++23 -I{self.root}/build/tidy -c {path}"}
+                     "command": f"{build_compiler()} -std=c++23 -I{self.root}/build/tidy -c {path}"}
                     for path in paths if path.suffix == ".cpp"]
         self.write({"CMakeLists.txt": "\n".join(map(str, paths)),
                     "build/tidy/compile_commands.json": json.dumps(commands)})
@@ -110,7 +109,7 @@ def test_modified_sources_are_read_in_a_batch_and_added_ones_alone(checkout):
 
 
 def test_the_linter_reads_the_same_library_as_the_compiler(checkout):
-    macros = run(COMPILER, "-E", "-dM", "-include", "version", "-x", "c++", os.devnull)
+    macros = run(build_compiler(), "-E", "-dM", "-include", "version", "-x", "c++", os.devnull)
     release = re.search(r"_GLIBCXX_RELEASE (\d+)", macros)[1]
     checkout.commit({"a.cpp": f"#include <version>\n#if _GLIBCXX_RELEASE != {release}\n#error other\n#endif\n"})
     assert checkout.files_with_findings() == set()

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -27,6 +28,11 @@ def is_unpacked_tarball():
 def build_directory():
     """An unpacked tarball has none, so the tests of CMake's own rules then use the source build."""
     return REPOSITORY / "build" / "release" if is_unpacked_tarball() else find_binary().parents[1]
+
+
+def build_compiler():
+    (path,) = re.findall(r"^CMAKE_CXX_COMPILER:\w+=(.*)", (build_directory() / "CMakeCache.txt").read_text(), re.M)
+    return path
 
 
 def build_package(directory):
