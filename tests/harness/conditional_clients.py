@@ -24,6 +24,7 @@ class Clients(ClientThreads):
     """Threads that ask until `writes` conditional puts and deletes are noted. `disturb` may kill the server and start it again."""
 
     unknown_statuses = ()  # A response with one of these says nothing about the request's effect.
+    may_lose_uploads = False  # Whether NoSuchUpload is allowed. It has no effect, and says nothing about the key.
 
     def __init__(self, server, bucket, seed, keys=4, clients=16):
         super().__init__(clients)
@@ -136,6 +137,8 @@ class OneClient:
                 return
             note["status"] = 0
             note["return"] = self.all.end_of_unanswered()
+        elif self.all.may_lose_uploads and b"<Code>NoSuchUpload</Code>" in answer[2]:
+            return
         else:
             note["status"], seen, content = answer
             note["return"] = time.monotonic_ns()

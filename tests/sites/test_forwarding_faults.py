@@ -191,6 +191,7 @@ def test_a_replica_without_the_bytes_gets_them_from_the_writer(start_sites, make
 
 class SwitchingClients(Clients):
     unknown_statuses = (503,)
+    may_lose_uploads = True  # An open upload stays at the old writer.
 
 
 @pytest.mark.faults
