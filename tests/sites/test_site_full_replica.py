@@ -201,7 +201,9 @@ def test_deleting_tiered_objects_begins_no_catch_up(sites, make_tier):
     eventually(lambda: {row["StorageClass"] for row in west.s3.list_objects_v2(Bucket="lake")["Contents"]} == {"COLD"})
     time.sleep(75)  # Until their segments can be reused.
     stall(east, west, ["lake"])
-    served = listing(west)
     delete_keys(east.s3, "lake", old)
-    time.sleep(130)  # A catch-up would begin once no deleted data can give space back.
-    assert listing(west) == served
+    # A catch-up would begin once no deleted data can give space back, and would make the bucket unavailable.
+    # The listing may change without one: a rewritten segment can make room for the one missing object.
+    for _ in range(130):
+        assert listing(west) is not None
+        time.sleep(1)
