@@ -135,6 +135,7 @@ boost::asio::awaitable<void> ShardMoves::give_up(std::vector<PlannedMove> moves)
 /// repair; and the slot passes to the new drive, which repair fills. A new leader resumes an unfinished sequence.
 Task<> ShardMoves::give_up(const PlannedMove& move) {
   losses_.given_up(move.set);
+  CO_TRY(co_await note_receivers({move.to}));
   CO_TRY(co_await parts_.keeper.change(
       [&move](MapChange& change) { change.begin_give_up(move.set, move.shard, move.to); }));
   const auto* set = find_set(parts_.keeper.current(), move.set);
@@ -144,8 +145,10 @@ Task<> ShardMoves::give_up(const PlannedMove& move) {
       [&move](MapChange& change) { change.end_give_up(move.set, move.shard, move.to); });
 }
 
-/// An extent that was freed during its copy may have reached the target after the removal did.
+/// An extent that was freed during its copy may have reached the target after the removal did. A drive that gets a slot
+/// back may still hold shards of extents that were freed while the slot was elsewhere.
 Task<> ShardMoves::sweep_receivers() {
+  if (giving_up_) co_return Unit{};  // A noted drive may not have its slot yet.
   const auto noted = receiving_;
   for (const auto drive : noted) {
     const auto& map = parts_.keeper.current();

@@ -144,6 +144,14 @@ TEST(Simulation, DestroysAtMostTwoShardsOnThreeDrives) {
   EXPECT_TRUE(outcome.wrong.empty()) << told(scenario.seed, outcome);
 }
 
+/// In this seed, a slot of a lost drive returns to the drive that it had left, after its extents were deleted.
+TEST(Simulation, CollectsTheOrphansOfASlotThatHasReturned) {
+  World world;
+  const Scenario scenario{.seed = 416'568'011, .moves = true, .three_nodes = true};
+  const Outcome outcome = run(world, scenario);
+  EXPECT_TRUE(outcome.wrong.empty()) << told(scenario.seed, outcome);
+}
+
 TEST(Simulation, ReplaysASeedExactly) {
   World world;
   const std::uint64_t seed = number_from("FIRN_SIMULATION_SEED", 7);

@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <atomic>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <map>
+#include <thread>
 
 #include "fake_cluster.h"
 #include "firn/base/wait_on.h"
 #include "firn/jobs/job.h"
+#include "firn/placement/map_change.h"
 #include "growing_cluster.h"
 #include "map_metadata.h"
 
@@ -22,20 +26,33 @@ class ListingMetadata final : public MapMetadata {
   using MapMetadata::MapMetadata;
   std::function<Result<std::vector<metadata::DegradedExtent>>()> list;
   std::atomic<std::size_t> lists = 0;
+  std::chrono::milliseconds move_delay{0};  ///< How long it takes to store a map that has moves.
 
   Task<std::vector<metadata::DegradedExtent>> list_extents(SetId, ExtentId, std::size_t) override {
     co_await boost::asio::post(boost::asio::use_awaitable);  // Suspends like a network call.
     ++lists;
     co_return list();
   }
+  Task<> put_cluster_map(metadata::MapRecord map) override {
+    if (std::ranges::any_of(map.sets, [](const auto& set) { return !set.moves.empty(); })) {
+      boost::asio::steady_timer timer(co_await boost::asio::this_coro::executor, move_delay);
+      co_await timer.async_wait(boost::asio::use_awaitable);
+    }
+    co_return co_await MapMetadata::put_cluster_map(std::move(map));
+  }
   Task<> mark_missing(std::vector<metadata::DegradedExtent>) override { co_return Unit{}; }
 };
 
 class IdleMaintenance final : public objects::Maintenance {
  public:
+  std::function<void(DriveIndex)> on_sweep = [](DriveIndex) {};
+
   jobs::Job reclaim_job() override { return {}; }
   jobs::Job sweep_job() override { return {}; }
-  Task<> sweep_again(DriveIndex) override { co_return Unit{}; }
+  Task<> sweep_again(DriveIndex drive) override {
+    on_sweep(drive);
+    co_return Unit{};
+  }
   void drive_returned(DriveIndex) override {}
 };
 
@@ -90,6 +107,31 @@ TEST_F(GivingUpShards, IsTriedAgainAfterAnError) {
   metadata.list = [] { return error(Errc::durability_unavailable, "nobody leads the metadata, as it seems"); };
   EXPECT_TRUE(lists(3));
   run(moves.stop());
+}
+
+/// The drive may have had the slot before, and still hold shards of extents that were deleted since.
+TEST_F(GivingUpShards, SweepsEachDriveAfterItHasGotItsLastSlot) {
+  const auto slots = [this] {
+    std::map<DriveIndex, std::size_t> counts;
+    const auto map = metadata.map();
+    for (const auto& drive : map.drives) {
+      if (const std::size_t count = places_on(map, drive.index); count > 0) counts[drive.index] = count;
+    }
+    return counts;
+  };
+  auto when_swept = slots();
+  ASSERT_EQ(when_swept.erase(DriveIndex{0}) + when_swept.erase(DriveIndex{1}), 2U);
+  maintenance.on_sweep = [&](DriveIndex drive) { when_swept[drive] = slots()[drive]; };
+  metadata.list = [] { return std::vector<metadata::DegradedExtent>(); };
+  // Passes then fall before a slot changes hands and after it, but hardly ever in between.
+  metadata.move_delay = std::chrono::milliseconds(30);
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (when_swept != slots() && std::chrono::steady_clock::now() < deadline) {
+    run(moves.look(false));
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  run(moves.stop());
+  EXPECT_EQ(when_swept, slots());
 }
 
 constexpr DriveIndex kFirstDrained{6};
