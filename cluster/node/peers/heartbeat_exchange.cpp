@@ -52,14 +52,14 @@ HeartbeatExchange::HeartbeatExchange(Runtime& runtime, const ClusterOptions& opt
 Hello HeartbeatExchange::hello(NodeId asker) const {
   const std::lock_guard lock(mutex_);
   Hello hello = facts_;
-  if (map_ && confirmed_version_ && map_->version >= *confirmed_version_) {
+  if (!map_) {
+    if (asker.value >= 1 && asker.value <= drive_counts_.size()) hello.yours = drives_of(asker, drive_counts_);
+  } else if (confirmed_version_ && map_->version >= *confirmed_version_) {
     hello.yours = drives_of_node(*map_, asker);
     // In the order of the node's directories, for a node whose drives are all new.
     std::ranges::stable_partition(hello.yours,
                                   [&map = *map_](auto drive) { return !find_drive(map, drive)->for_metadata; });
     hello.recovered = was_recovered(*map_);
-  } else if (!map_ && asker.value >= 1 && asker.value <= drive_counts_.size()) {
-    hello.yours = drives_of(asker, drive_counts_);
   }
   hello.retired = roster_.retired(asker);
   hello.unix_ms = static_cast<std::uint64_t>(system_clock_source().now_unix_ms());
